@@ -15,6 +15,8 @@ export interface Server {
   readonly port: number
   /** Where `/_ping` answers over TLS; may differ from `port`. */
   readonly checkPort: number
+  /** Overrides `isPlain` of the pool's check while TLS is turned on or off, one server at a time. */
+  readonly scheme?: 'http' | 'https'
 }
 
 /** One port in front, the servers behind it. */
