@@ -211,6 +211,8 @@ export interface Step extends Change {
   readonly requires: readonly Need[]
   readonly during: readonly Check[]
   readonly risk: Risk
+  /** The step is irreversible because of what it deletes, and the playbook does not say so. No backup of a product covers that data. */
+  readonly inferredRisk?: true
   /** May `run` be repeated when nobody knows how far it got? */
   readonly inDoubt: 'repeat' | 'ask'
   /** How often `run` is begun again after it has failed. Absent: never. */

@@ -97,7 +97,7 @@ it('builds a cluster with one worker', async () => {
   })
 })
 
-it('holds on failure; rollback undoes joins in reverse, and stops at the point of no return', async () => {
+it('holds on failure; rollback undoes joins in reverse, and stops at a step without undo', async () => {
   spoilt = thirdFails
   expect(await applying('three.yml')).toBe(15)
   spoilt = () => undefined
@@ -105,7 +105,7 @@ it('holds on failure; rollback undoes joins in reverse, and stops at the point o
   out = err = ''
   ran.length = 0
   expect(await rollback({ ...running, yes: true }, cluster.io)).toBe(0)
-  expect(err).toMatch(/point of no return: nothing undoes "Install Docker Engine/)
+  expect(err).toMatch(/rollback stops at "Install Docker Engine/)
   expect(ran.some(words => /^w2 docker swarm leave/.test(words))).toBe(true)
   expect([inSwarm('w1'), inSwarm('w2')]).toEqual([true, false])
 })
@@ -162,7 +162,7 @@ it('--on-failure rollback where nothing undoes the last change holds, as without
   )
   spoilt = (_, words) => (words.startsWith('for-good') ? 3 : undefined)
   expect(await applying('stuck.yml', { onFailure: 'rollback' })).toBe(15)
-  expect(err).toMatch(/point of no return: nothing undoes "For good/)
+  expect(err).toMatch(/rollback stops at "For good/)
   expect(endings('w1').slice(-2)).toEqual(['left', 'released'])
   out = ''
   await lock({ what: 'status', file: 'stuck.yml', json: false }, cluster.io)

@@ -111,7 +111,7 @@ it('what cannot be undone is said, and nothing is done about it', async () => {
   await expect(run(io => rollback({ ...running, yes: true, runsDir: 'runs' }, io))).rejects.toMatchObject({
     exit: 'refused',
   })
-  expect(out).toMatch(/point of no return: nothing undoes/)
+  expect(out).toMatch(/rollback stops at .*: the step has no undo/)
 })
 
 it('a copy that a host lost with its power is named, and another host has one', async () => {

@@ -38,6 +38,8 @@ export interface Action<Spec> extends Pick<KindPage, 'title' | 'does' | 'care'> 
   readonly facts?: readonly Fact[]
   /** What it is on one host. @throws Mistake, Undecided */
   deed(spec: Spec, site: Site, at: Mistake['path']): Deed
+  /** True if the step deletes data that nothing restores. Such a step is irreversible. */
+  deletesData?(spec: Spec): boolean
   /** How the twin answers its commands. */
   readonly answer?: Model
 }

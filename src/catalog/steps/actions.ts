@@ -62,6 +62,12 @@ export function deedOf(spec: ActionSpec, site: Site, at: Mistake['path']): Deed 
   return action.deed(spec, site, at)
 }
 
+/** True if the action deletes data that nothing restores. */
+export function deletesData(spec: ActionSpec): boolean {
+  const action: Action<ActionSpec> = actions[spec.kind]
+  return action.deletesData?.(spec) ?? false
+}
+
 /** All questions that own steps put, besides those of the operating system. */
 export const facts: readonly Fact[] = [
   ...[thereFact, pathFact, fileFact, sameFact, owedFact, notesFact, oldNotesFact, balancerFact],

@@ -153,7 +153,7 @@ export function commandOf(
 export const command: Action<CommandSpec> = {
   title: 'Run a command',
   does: 'Runs a list of arguments or a shell line. `goal:` (a command and its expected output) or `creates:` (a path) tells whether it is needed; with neither it is opaque and runs every time, unless `onChange` names the steps after which it is due.',
-  care: 'The effect is up to you: `risk:` says whether it interrupts or is irreversible, `undo:` how to undo it.',
+  care: 'The effect is up to you: `risk:` says whether it interrupts or is irreversible, `undo:` how to undo it. Without either, a command that visibly deletes data (`rm /srv/data`, `userdel`, `mkfs`) is irreversible.',
   facts: [commandFact],
   deed: commandDeed,
 }

@@ -121,4 +121,5 @@ export const cron: Action<CronSpec> = {
   does: 'Keeps one line in a file of its own, /etc/cron.d/NAME. cron notices it within a minute.',
   care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so name programs by their whole path.',
   deed: cronDeed,
+  deletesData: spec => spec.state === 'absent',
 }

@@ -164,5 +164,6 @@ export const file: Action<FileSpec> = {
   care: 'An existing file is replaced atomically.',
   facts: [linkFact, othersFact],
   deed: fileDeed,
+  deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
   answer: (line, host, estate) => answerLinks(line, host, estate) ?? answerOthers(line, host, estate),
 }

@@ -83,5 +83,6 @@ export const group: Action<GroupSpec> = {
   care: "Files keep the old number when a group gets another id. A group that is some user's own cannot be removed.",
   facts: [groupFact],
   deed: groupDeed,
+  deletesData: spec => spec.state === 'absent',
   answer: answerGroups,
 }

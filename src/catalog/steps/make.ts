@@ -24,6 +24,7 @@ import { fileFact } from './paths.ts'
 import { branchFact } from './git.ts'
 import { othersFact } from './prune.ts'
 import { putsOn } from './puts.ts'
+import { assessRisk } from './risk.ts'
 import { HostScopes } from './hostScopes.ts'
 import { machineOf, type Scope } from './scope.ts'
 import type { Raw } from './values.ts'
@@ -345,7 +346,6 @@ function stepOf(
 ): Step {
   const { spec } = entry
   const several = hostCount(topology) > 1
-  const risk = spec.risk ?? deed.risk ?? 'none'
   return {
     id: `step.${action.kind}@${host}:${slug}`,
     kind: `step.${action.kind}`,
@@ -359,7 +359,7 @@ function stepOf(
     run: deed.run,
     withinSeconds: deed.withinSeconds,
     takes: deed.takes,
-    risk,
+    ...assessRisk(spec.risk, action, deed),
     inDoubt: deed.inDoubt ?? 'repeat',
     ...(spec.retries !== undefined && { retries: spec.retries }),
     ...(deed.undo !== undefined && { undo: deed.undo }),

@@ -175,5 +175,6 @@ export const packages: Action<PackageSpec> = {
   care: 'Packages may restart their own services. `upgrade` leaves the Docker Engine to `docker.version`. Upgrades with dnf and yum were written by their documentation, not tried.',
   facts: [upgradesFact, versionsFact],
   deed: packageDeed,
+  deletesData: spec => spec.state === 'absent' || (spec.replaces ?? []).length > 0,
   answer: answerPackages,
 }

@@ -105,5 +105,6 @@ export const packageSource: Action<PackageSourceSpec> = {
   does: 'Writes the source and its key for apt, dnf or yum, and reads its index. A source that cannot be read is taken away again.',
   care: 'Without `key`, apt refuses most sources, and dnf and yum install packages that nobody signed. What dnf and yum do was taken from their documentation, not tried.',
   deed: packageSourceDeed,
+  deletesData: spec => spec.state === 'absent',
   answer: answerSources,
 }

@@ -1,7 +1,7 @@
 import { finder } from '../../plan/finder.ts'
 import type { RulePage } from '../../plan/finding.ts'
 
-/** Pages of the codes of this folder, RB0901 to RB0939. */
+/** Pages of the codes of this folder, RB0901 to RB0939 and RB0960 to RB0979. */
 export const pages: readonly RulePage[] = [
   {
     code: 'RB0901',
@@ -172,6 +172,13 @@ export const pages: readonly RulePage[] = [
     title: 'Values refer to each other in a circle',
     why: 'Each of them needs the other first, so neither has a value.',
     fix: 'Write one of them out.',
+  },
+  {
+    code: 'RB0960',
+    severity: 'note',
+    title: 'A step that deletes data is always irreversible',
+    why: '`rollback` cannot bring back a deleted file, folder, user, group or package. Plans and approval rules therefore treat the step as irreversible, and `risk:` cannot lower that.',
+    fix: 'Delete `risk:` from the step.',
   },
 ]
 

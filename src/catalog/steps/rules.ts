@@ -15,6 +15,7 @@ import { HostScopes } from './hostScopes.ts'
 import { changeFindings } from './onChange.ts'
 import { find } from './pages.ts'
 import { bareIn, meaningAt } from './bareNames.ts'
+import { findUnderstatedRisk } from './risk.ts'
 import { rivalLines } from './rivalLines.ts'
 import { rivalPaths } from './rivalPaths.ts'
 import { hasStepTools } from './tools.ts'
@@ -53,6 +54,7 @@ export function rules(topology: Topology): readonly Finding[] {
     ...groups.flatMap(group => drainFindings(group, topology)),
     ...nameFindings(bare.made),
     ...entries.flatMap(entry => changeFindings(entry, entries)),
+    ...entries.flatMap(findUnderstatedRisk),
     ...typed,
     ...tried,
     ...brokenValues(topology).filter(one => !bare.findings.some(other => placeOf(other) === placeOf(one))),

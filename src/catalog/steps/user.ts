@@ -204,6 +204,7 @@ export const user: Action<UserSpec> = {
   care: 'Removing an account keeps its home folder. To take a key away, remove its line from authorized_keys with `line`.',
   facts: [userFact, accountFact, keysFact, passwordFact],
   deed: userDeed,
+  deletesData: spec => spec.state === 'absent',
   answer: (line, host, estate) =>
     answerKeys(line, host, estate) ?? answerPasswords(line, host, estate) ?? answerUsers(line, host, estate),
 }

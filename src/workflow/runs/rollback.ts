@@ -4,6 +4,7 @@ import { digest } from '../../plan/canonical.ts'
 import { preview } from '../../plan/preview.ts'
 import { quote } from '../../plan/quote.ts'
 import { asked } from '../../plan/refs.ts'
+import type { Step } from '../../plan/step.ts'
 import { observe } from '../../run/observe.ts'
 import { wayBack } from '../../run/undo.ts'
 import { openSessions } from '../../run/world.ts'
@@ -59,6 +60,13 @@ export async function afterFailure(
   }
 }
 
+/** Says why a rollback ends at this step. Only a step that the plan showed as irreversible is called a point of no return. */
+function describeStop({ id, title, risk }: Step): string {
+  return risk === 'irreversible'
+    ? `point of no return: nothing undoes "${title}" (${id}), nor what came before it\n`
+    : `rollback stops at "${title}" (${id}): the step has no undo, so it stays in place with the steps before it\n`
+}
+
 export interface RollbackArgs {
   readonly run?: string
   readonly yes: boolean
@@ -85,10 +93,7 @@ export async function undoRun(
   requireSameVersion(kept, packageVersion())
   const run = runOf(kept)
   const { plan, noReturn } = wayBack(done, run, past.events)
-  if (noReturn !== undefined)
-    io.err(
-      `point of no return: nothing undoes "${noReturn.title}" (${noReturn.id}), nor what came before it\n`,
-    )
+  if (noReturn !== undefined) io.err(describeStop(noReturn))
   if (plan.steps.length === 0) {
     if (noReturn !== undefined)
       throw new Quit(
