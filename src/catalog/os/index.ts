@@ -1,5 +1,6 @@
 import type { Product } from '../product.ts'
 import { facts } from './facts.ts'
+import { listener, listenerModel } from './listener.ts'
 import { asks, findings, pages } from './preflight.ts'
 import { model } from './model.ts'
 
@@ -7,7 +8,7 @@ import { model } from './model.ts'
 export const os: Product = {
   name: 'os',
   wanted: () => true,
-  facts,
+  facts: [...facts, listener],
   asks,
   plays: { converge: () => [] },
   quorums: () => [],
@@ -17,5 +18,5 @@ export const os: Product = {
   findings,
   pages,
   kinds: [],
-  model,
+  model: (...call) => listenerModel(...call) ?? model(...call),
 }

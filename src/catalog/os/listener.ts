@@ -1,0 +1,66 @@
+import { ask, type Fact, type Question } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Estate, Model } from '../../twin/estate.ts'
+import { exit } from './model.ts'
+import { fieldsOf, member, shown, textArg } from './text.ts'
+
+/** The process that listens on a port. Its arguments are left out, since they may hold somebody's password. */
+export type Listener = {
+  readonly program: string
+  /** The systemd service that it runs in; '' for a process in a container or in a login session. */
+  readonly unit: string
+}
+
+/**
+ * Read-only. Arguments: PORT. Exit 3: the port is free. Reads /proc, since hosts may have neither ss nor lsof. Of several processes that
+ * share the socket the last one is named, so systemd itself only where it has not started the socket's service yet.
+ */
+export const listenerScript = `[ -r /proc/net/tcp ] || exit 1
+socket=$(cat /proc/net/tcp /proc/net/tcp6 2>/dev/null |
+  awk -v port="$(printf ':%04X$' "$1")" '$4 == "0A" && $2 ~ port { print "socket:[" $10 "]"; exit }')
+[ -n "$socket" ] || exit 3
+pid=$(ls -l /proc/[0-9]*/fd /dev/null 2>/dev/null |
+  awk -v socket="$socket" '/^\\/proc\\// { split($0, part, "/") } $NF == socket && part[3] + 0 > pid { pid = part[3] + 0 } END { print pid }')
+read -r program <"/proc/$pid/comm" || exit 1
+echo "program=$program"
+echo "unit=$(sed -n 's|.*/\\([^/]*\\)\\.service$|\\1|p' "/proc/$pid/cgroup" | tail -n 1)"`
+
+export const listener: Fact<Listener> = {
+  name: 'os.listener',
+  subject: (args, host) => `port ${shown(member(args, 'port'))} on ${host}`,
+  about:
+    'The process that listens on the TCP port args {port}: null if the port is free, or {program, unit}. unit: its systemd service, if it has one. Used only for findings.',
+  scope: 'host',
+  volatile: true,
+  probe: args => ({ argv: ['sh', '-c', listenerScript, 'runbook-os-listener', textArg(args, 'port')] }),
+  parse({ code, stdout }) {
+    if (code === 3) return null
+    const seen = fieldsOf(stdout)
+    const [program, unit] = [seen.get('program'), seen.get('unit')]
+    return code === 0 && program !== undefined && unit !== undefined ? { program, unit } : undefined
+  },
+}
+
+export function askListener(host: HostName, port: number): Question<Listener> {
+  return ask(listener, host, { port })
+}
+
+/** 'nginx (nginx.service)' */
+export function describeListener({ program, unit }: Listener): string {
+  return unit === '' ? program : `${program} (${unit}.service)`
+}
+
+type Listeners = { readonly [port: string]: Listener }
+
+/** Gives a simulated host a listener that no product knows of. */
+export function occupyPort(estate: Estate, host: HostName, port: number, by: Listener): void {
+  const state = estate.hosts[host]?.state
+  if (state) state['listeners'] = { ...(state['listeners'] as Listeners | undefined), [port]: by }
+}
+
+/** Simulated hosts tell only of the listeners of `occupyPort`. */
+export const listenerModel: Model = ({ argv }, host, estate) => {
+  if (argv[3] !== 'runbook-os-listener') return undefined
+  const found = (estate.hosts[host]?.state['listeners'] as Listeners | undefined)?.[argv[4] ?? '']
+  return found ? exit(0, `program=${found.program}\nunit=${found.unit}\n`) : exit(3)
+}
