@@ -13,11 +13,18 @@ type Loaded = { readonly description: string }
 /** Servers by pool and host. */
 export type Servers = { readonly [pool: string]: { readonly [host: HostName]: ServerState } }
 
-export const haproxy: Fact<Loaded & { readonly servers: Servers }> = {
+/** Address and port to which the running process sends, by pool and host. A server whose name has never resolved is missing. */
+type Endpoints = {
+  readonly [pool: string]: { readonly [host: HostName]: { readonly address: string; readonly port: number } }
+}
+
+type RunningHaproxy = Loaded & { readonly servers: Servers; readonly endpoints?: Endpoints }
+
+export const haproxy: Fact<RunningHaproxy> = {
   name: 'loadBalancer.haproxy',
   subject: (_, host) => `HAProxy on ${host}`,
   about:
-    'What the running HAProxy has loaded, from its runtime socket: {description, servers: {pool: {host: up|down|drain|maint|none}}}. null: no HAProxy of ours runs.',
+    'What the running HAProxy has loaded, from its runtime socket: {description, servers: {pool: {host: up|down|drain|maint|none}}, endpoints: {pool: {host: {address, port}}}}. null: no HAProxy of ours runs.',
   scope: 'cluster',
   probe: () => ({ argv: ['sh', '-c', haproxyState, 'runbook-haproxy-state'] }),
   parse: exit => {
@@ -29,7 +36,7 @@ export const haproxy: Fact<Loaded & { readonly servers: Servers }> = {
 }
 
 /** Reads `show info;show stat`. Undefined when either part is missing. */
-export function readHaproxy(text: string): (Loaded & { readonly servers: Servers }) | undefined {
+export function readHaproxy(text: string): RunningHaproxy | undefined {
   const description = /^description: ?(.*)$/im.exec(text)?.[1]?.trim() ?? ''
   const lines = text.split('\n')
   const at = lines.findIndex(line => line.startsWith('# pxname,'))
@@ -37,14 +44,18 @@ export function readHaproxy(text: string): (Loaded & { readonly servers: Servers
   const columns = (lines[at] ?? '').slice(2).split(',')
   const status = columns.indexOf('status')
   const servers: Record<string, Record<string, ServerState>> = {}
+  const endpoints: Record<string, Endpoints[string]> = {}
   for (const line of lines.slice(at + 1)) {
     if (line === '') break
     const cells = line.split(',')
     const [pool, server] = cells
     if (!pool || !server || cells.length <= status) return undefined
     servers[pool] = { ...servers[pool], [server]: stateOf(cells[status] ?? '') }
+    const [, address, port] = /^\[?(.+?)\]?:(\d+)$/.exec(cells[columns.indexOf('addr')] ?? '') ?? []
+    if (address !== undefined)
+      endpoints[pool] = { ...endpoints[pool], [server]: { address, port: Number(port) } }
   }
-  return { description, servers }
+  return { description, servers, endpoints }
 }
 
 /** 'UP', 'UP 1/3', 'DOWN', 'DRAIN', 'MAINT (via x/y)', 'no check' … */

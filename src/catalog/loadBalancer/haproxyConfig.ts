@@ -18,6 +18,7 @@ export const haproxyPaths = {
  * on reload; server states that survive a reload; a description that says which configuration the running process has read.
  * A server that refuses a connection hands it to another one, and one that fails its check is left out within about a second:
  * while DTR is upgraded or reconfigured its replicas restart in an order that nobody announces (see `steer`).
+ * A DNS name starts with its last known address (`init-addr last`): waiting for a DNS server that is away can outlast systemd's start timeout.
  * @param alive a section of its own at the end
  */
 export function haproxyConfig(
@@ -69,13 +70,15 @@ defaults
     timeout tunnel 1h
     timeout check 5s
     load-server-state-from-file global
+    default-server init-addr last,libc,none
 `
 }
 
 function frontAndBack({ name, bind, port, clientName, servers, check: health = PING }: Pool): string {
   const lines = servers.map(one => {
     const check = one.checkPort === one.port ? 'check' : `check port ${one.checkPort}`
-    return `    server ${one.host} ${endpoint(one.address, one.port)} ${check}${health.isPlain ? '' : ' check-ssl verify none'}`
+    const isPlain = one.scheme === undefined ? health.isPlain : one.scheme === 'http'
+    return `    server ${one.host} ${endpoint(one.address, one.port)} ${check}${isPlain ? '' : ' check-ssl verify none'}`
   })
   // A frontend with the name of a backend is refused from 3.3 on.
   return `frontend ${name}_in

@@ -3,7 +3,8 @@ import type { Estate, Model } from '../../twin/estate.ts'
 import { pingOf } from '../dtr/state.ts'
 import { osOf } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { answerOf } from '../registry/state.ts'
+import { paths as registryPaths } from '../registry/paths.ts'
+import { answerOf, runningOn } from '../registry/state.ts'
 import { controllerOn } from '../ucp/estate.ts'
 import { model as sharing } from './address/model.ts'
 import { haproxyPaths } from './haproxyConfig.ts'
@@ -155,18 +156,28 @@ function activate(
   return exit(0)
 }
 
+/** A `server` line of haproxy.cfg. */
+interface ConfiguredServer {
+  readonly host: string
+  /** Port of the health check. */
+  readonly port: number
+  /** Address and port to which clients are sent. */
+  readonly endpoint: string
+  readonly checksOverTls: boolean
+}
+
 /** Servers of a configuration by pool, in HAProxy's own words. */
-export function serversOf(config: string): {
-  readonly [pool: string]: readonly { readonly host: string; readonly port: number }[]
-} {
-  const pools: Record<string, { host: string; port: number }[]> = {}
+export function serversOf(config: string): { readonly [pool: string]: readonly ConfiguredServer[] } {
+  const pools: Record<string, ConfiguredServer[]> = {}
   let pool = ''
   for (const line of config.split('\n')) {
     const heading = /^(frontend|backend|global|defaults)(?: (\S+))?/.exec(line)
     if (heading) pool = heading[1] === 'backend' ? (heading[2] ?? '') : ''
-    const server = /^\s+server (\S+) \S+:(\d+)(?: check port (\d+))?/.exec(line)
-    if (pool !== '' && server?.[1] !== undefined)
-      pools[pool] = [...(pools[pool] ?? []), { host: server[1], port: Number(server[3] ?? server[2]) }]
+    const [, host, endpoint = '', port, checkPort] =
+      /^\s+server (\S+) (\S+:(\d+))(?: check port (\d+))?/.exec(line) ?? []
+    if (pool === '' || host === undefined) continue
+    const checksOverTls = line.includes(' check-ssl')
+    pools[pool] = [...(pools[pool] ?? []), { host, port: Number(checkPort ?? port), endpoint, checksOverTls }]
   }
   return pools
 }
@@ -176,7 +187,7 @@ export function serverState(
   estate: Estate,
   lb: string,
   pool: string,
-  server: { readonly host: string; readonly port: number },
+  server: Pick<ConfiguredServer, 'host' | 'port'> & Partial<ConfiguredServer>,
 ): 'UP' | 'DOWN' | 'DRAIN' | 'MAINT' {
   const found = peekBalancer(estate, lb)
   const admin = found?.admin[`${pool}/${server.host}`]
@@ -187,12 +198,17 @@ export function serverState(
   const well = pool.startsWith('dtr')
     ? pingOf(estate, server.host, server.port)?.code === 200
     : pool === 'registry'
-      ? [200, 401].includes(answerOf(estate, server.host, server.port))
+      ? [200, 401].includes(answerOf(estate, server.host, server.port)) &&
+        server.checksOverTls !== !registrySpeaksTls(estate, server.host)
       : controllerOn(estate, server.host)?.healthy === true
   return well ? 'UP' : 'DOWN'
 }
 
-/** In the columns of HAProxy 2.6's socket, see test/fixtures/haproxy; those behind `status` are left empty. */
+function registrySpeaksTls(estate: Estate, host: string): boolean {
+  return /^ +tls:/m.test(runningOn(estate, host)?.[registryPaths.config] ?? '')
+}
+
+/** In the columns of HAProxy 2.6's socket, see test/fixtures/haproxy; most of those behind `status` are left out. */
 function tell(estate: Estate, host: string): Exit {
   const found = peekBalancer(estate, host)
   if (found?.kind !== 'haproxy' || !runs(estate, host, 'haproxy')) return exit(3)
@@ -200,11 +216,11 @@ function tell(estate: Estate, host: string): Exit {
   const rows = Object.entries(serversOf(found.config)).flatMap(([pool, servers]) =>
     servers.map(
       server =>
-        `${pool},${server.host},0,0,0,0,,0,0,0,,0,,0,0,0,0,${serverState(estate, host, pool, server)},1,1,0,\n`,
+        `${pool},${server.host},0,0,0,0,,0,0,0,,0,,0,0,0,0,${serverState(estate, host, pool, server)},1,1,0,${server.endpoint},\n`,
     ),
   )
   const head =
-    '# pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,weight,act,bck,'
+    '# pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,weight,act,bck,addr,'
   return exit(
     0,
     `Name: HAProxy\nVersion: ${osOf(estate, host).packages['haproxy'] ?? ''}\ndescription: ${description}\n\n${head}\n${rows.join('')}\n`,

@@ -1,4 +1,5 @@
 import { haproxyPaths } from './haproxyConfig.ts'
+import { RUNTIME, SAVE_STATE } from './haproxyStateFile.ts'
 import { nginxPaths } from './nginxConfig.ts'
 
 /** Shell texts for balancers, each named by the word that follows it in argv. */
@@ -15,17 +16,23 @@ const MAY_USE_PORTS = `enforced() { [ "$(getenforce 2>/dev/null)" = Enforcing ];
 allow() { case $(getsebool "$1") in *'--> on') ;; *) setsebool -P "$1" on ;; esac }`
 
 /**
- * Puts the tested candidate in place and makes the running process read it: server states are saved first, so that a
- * drained server stays drained; listeners are handed over by HAProxy itself. What stood there before and was not ours is
- * kept beside it. A state file of nothing but its version is an empty one. Safe to repeat: without a candidate it only makes the running process read what is in place.
+ * Puts the tested candidate in place, reloads HAProxy and waits for the new process: `systemctl reload` returns earlier, and a command
+ * sent meanwhile would reach the old one. Both share the socket for a moment, so the new one has to answer three times in a row.
+ * A configuration that was not ours is kept beside the new one. DNS names are looked up again; a
+ * name that does not resolve keeps its last address. Safe to repeat: without a candidate it only reloads.
  */
 export const haproxyActivate = `set -u
-cfg=${haproxyPaths.config} new=${haproxyPaths.candidate} sock=${haproxyPaths.socket} state=${haproxyPaths.state}
-if [ -S "$sock" ] && echo "show servers state" | socat -t5 - "UNIX-CONNECT:$sock" > "$state.new" 2>/dev/null; then
-  mv -f "$state.new" "$state"
-else
-  rm -f "$state.new"; [ -s "$state" ] || echo 1 > "$state"
-fi
+cfg=${haproxyPaths.config} new=${haproxyPaths.candidate}
+${RUNTIME}
+${SAVE_STATE}
+worker() { runtime 'show info' 2>/dev/null | sed -n 's/^Pid: *//p'; }
+next=$cfg; [ ! -e "$new" ] || next=$new
+resolved=
+for name in $(sed -n 's/^ *server [^ ]* \\([^ :]*[A-Za-z][^ :]*\\):[0-9].*/\\1/p' "$next" | sort -u); do
+  if getent ahosts "$name" >/dev/null; then resolved="$resolved $name"
+  else echo "runbook: $name does not resolve on this host; HAProxy keeps its last address, if it had one" >&2; fi
+done
+save_state "$next" "$resolved" || exit 1
 if [ -e "$new" ]; then
   if [ -e "$cfg" ] && ! grep -q '^# Written by runbook' "$cfg"; then cp -p "$cfg" "$cfg.before-runbook" || exit 1; fi
   mv -f "$new" "$cfg" || exit 1
@@ -33,7 +40,15 @@ fi
 ${MAY_USE_PORTS}
 if enforced; then allow haproxy_connect_any || exit 1; fi
 systemctl enable haproxy || exit 1
-if systemctl is-active --quiet haproxy; then systemctl reload haproxy || systemctl restart haproxy; else systemctl start haproxy; fi`
+old=$(worker)
+if systemctl is-active --quiet haproxy; then systemctl reload haproxy || systemctl restart haproxy; else systemctl start haproxy; fi || exit
+left=300 answers=0
+while [ "$answers" -lt 3 ]; do
+  case $(worker) in ''|"$old") answers=0 ;; *) answers=$((answers + 1)) ;; esac
+  [ "$left" -gt 0 ] || { echo 'runbook: HAProxy has not loaded its configuration; journalctl -u haproxy says why' >&2; exit 1; }
+  sleep 0.1; left=$((left - 1))
+done
+save_state "$cfg"`
 
 /** As for HAProxy; NGINX keeps its listeners over a reload by itself. */
 export const nginxActivate = `set -u
@@ -67,19 +82,22 @@ exit 1`
 /**
  * Words: ready|drain|maint, then backend/server pairs. The runtime socket answers an empty line when all is well and a
  * sentence when not, and socat exits 0 either way: so the sentence decides. All go at once, and one after the other where there was a sentence.
+ * The new state is saved, so that it survives a restart of the balancer.
  */
 export const haproxySet = `set -u
 state=$1; shift
+${RUNTIME}
+${SAVE_STATE}
 all=
 for server in "$@"; do all="\${all:+$all;}set server $server state $state"; done
-said=$(echo "$all" | socat -t5 - UNIX-CONNECT:${haproxyPaths.socket}) || exit
-[ -n "$said" ] || exit 0
-for server in "$@"; do
-  said=$(echo "set server $server state $state" | socat -t5 - UNIX-CONNECT:${haproxyPaths.socket}) || exit
-  # What the balancer does not know it sends nothing to.
+said=$(runtime "$all") || exit
+[ -z "$said" ] || for server in "$@"; do
+  said=$(runtime "set server $server state $state") || exit
+  # An unknown server gets no clients, which is all that a drain is for.
   case "$state:$said" in drain:*'No such server'*|drain:*'No such backend'*) continue ;; esac
   [ -z "$said" ] || { echo "$server: $said" >&2; exit 1; }
-done`
+done
+save_state ${haproxyPaths.config}`
 
 /**
  * Words: SECONDS, then backend/server pairs that are drained. Waits until none of them has a session in hand, at most so long: what is

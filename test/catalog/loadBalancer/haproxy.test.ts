@@ -25,6 +25,13 @@ describe('what HAProxy 2.6 says on its socket', () => {
     expect(readHaproxy(recorded)).toEqual({
       description: 'runbook 3121cc07b7ca2190',
       servers: { dtr_https: { 'dtr-1': 'up', 'dtr-2': 'down' }, dtr_http: { 'dtr-1': 'up' } },
+      endpoints: {
+        dtr_https: {
+          'dtr-1': { address: '127.0.0.1', port: 19443 },
+          'dtr-2': { address: '127.0.0.1', port: 19444 },
+        },
+        dtr_http: { 'dtr-1': { address: '127.0.0.1', port: 19080 } },
+      },
     })
   })
 
@@ -58,11 +65,13 @@ describe('what HAProxy 2.6 says on its socket', () => {
 describe('setting a server by the socket', () => {
   it('fails on what the socket answers, as socat itself ends well', async () => {
     const one = bench({ socat: 'read line; case "$line" in *d9*) echo "No such server." ;; *) echo ;; esac' })
-    expect(await one.run(haproxySet, ['drain', 'dtr_https/d1'])).toEqual({ code: 0, stdout: '', stderr: '' })
-    const bad = await one.run(haproxySet, ['ready', 'dtr_https/d1', 'dtr_https/d9'])
+    const script = haproxySet.replaceAll(/\/(var\/lib|etc)\/haproxy/g, one.dir)
+    writeFileSync(join(one.dir, 'haproxy.cfg'), '')
+    expect(await one.run(script, ['drain', 'dtr_https/d1'])).toEqual({ code: 0, stdout: '', stderr: '' })
+    const bad = await one.run(script, ['ready', 'dtr_https/d1', 'dtr_https/d9'])
     expect([bad.code, bad.stderr]).toEqual([1, 'dtr_https/d9: No such server.\n'])
     // What it does not know it sends nothing to, and that is all a drain is for.
-    expect((await one.run(haproxySet, ['drain', 'dtr_https/d9'])).code).toBe(0)
+    expect((await one.run(script, ['drain', 'dtr_https/d9'])).code).toBe(0)
     one.done()
   })
 })

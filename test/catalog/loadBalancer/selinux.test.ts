@@ -11,6 +11,7 @@ const programs = (mode: string) => ({
   getsebool: 'grep -qx "$1" $BENCH/on 2>/dev/null && echo "$1 --> on" || echo "$1 --> off"',
   setsebool: 'echo "setsebool $*" >>$BENCH/did; echo "$2" >>$BENCH/on',
   semanage: 'echo "semanage $*" >>$BENCH/did; [ "$2 $7" != "-a 443" ]',
+  socat: 'echo "Pid: $$"',
   systemctl: 'echo "systemctl $*" >>$BENCH/did',
 })
 

@@ -114,10 +114,12 @@ describe('steering while members are renewed one by one', () => {
       systemctl: 'exit 5',
       socat: 'read -r line; echo "$line" >> "$BENCH/said"; echo',
     })
-    expect((await one.run(haproxySteerEnd, servers)).code).toBe(0)
+    writeFileSync(join(one.dir, 'haproxy.cfg'), '')
+    const script = haproxySteerEnd.replaceAll(/\/(var\/lib|etc)\/haproxy/g, one.dir)
+    expect((await one.run(script, servers)).code).toBe(0)
     expect(readFileSync(join(one.dir, 'said'), 'utf8')).toBe(
       // HAProxy takes nothing behind a last semicolon.
-      `${servers.map(server => `set server ${server} state ready`).join(';')}\n`,
+      `${servers.map(server => `set server ${server} state ready`).join(';')}\nshow servers state\n`,
     )
     one.done()
   })

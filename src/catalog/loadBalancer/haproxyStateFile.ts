@@ -1,0 +1,42 @@
+import { haproxyPaths } from './haproxyConfig.ts'
+
+/** Shell function `runtime COMMAND`: sends a command to HAProxy's runtime socket. */
+export const RUNTIME = `runtime() { echo "$1" | socat -t5 - UNIX-CONNECT:${haproxyPaths.socket}; }`
+
+/**
+ * Reads the former configuration, the next one, and `show servers state`. Columns: 2 backend, 4 server, 5 address, 6 up (2) or down (0),
+ * 7 maintenance (1) and drain (8), 11 and 12 the last check, 18 DNS name, 19 port. Columns after the 20th (TLS, port and address of the
+ * check) are optional and override the configuration, so they are dropped [HAProxy's management guide, and src/server_state.c].
+ */
+const RECONCILE = `BEGIN { print 1 }
+file != "state" && $1 == "backend" { pool = $2 }
+file != "state" && $1 == "server" { line[file, pool, $2] = $0; at[file, pool, $2] = $3 }
+file == "state" && NF >= 19 && (("next", $2, $4) in line) {
+  name = port = at["next", $2, $4]; sub(/:[0-9]*$/, "", name); sub(/.*:/, "", port)
+  $7 = $7 % 2 ? 1 : int($7 / 8) % 2 * 8
+  if ($19 != port || line["former", $2, $4] != line["next", $2, $4]) { $6 = $7 ? 0 : 2; $11 = 1; $12 = 0 }
+  if ($18 != name || index(" " resolved " ", " " name " ")) $5 = "-"
+  $19 = port
+  for (i = 1; i < NF && i < 20; i++) printf "%s ", $i
+  print $i
+}`
+
+/**
+ * Shell function `save_state CONFIG [NAMES]`: writes the state file that HAProxy loads at its next reload or start. Needs `RUNTIME`.
+ *
+ * HAProxy lets that file override its configuration, so only the following is kept:
+ * - drain and maintenance, always;
+ * - the health of a server whose line in CONFIG is unchanged. A changed server starts as up, or as down if it is drained: setting it ready
+ *   then waits for a real check;
+ * - the address of an unchanged DNS name, unless it is among NAMES, which HAProxy is to look up again.
+ *
+ * If HAProxy does not run, the existing file is cleaned by the same rules.
+ */
+export const SAVE_STATE = `save_state() (
+  state=${haproxyPaths.state} former=${haproxyPaths.config}
+  [ -e "$former" ] || former=/dev/null
+  servers=$(runtime 'show servers state' 2>/dev/null)
+  [ -n "$servers" ] || servers=$(cat "$state" 2>/dev/null)
+  printf '%s\\n' "$servers" | awk -v resolved="\${2:-}" '${RECONCILE}' file=former "$former" file=next "$1" file=state - >"$state.$$" &&
+    mv -f "$state.$$" "$state"
+)`
