@@ -145,6 +145,38 @@ export function putBack(
   })
 }
 
+/**
+ * Checks that the running balancers send clients to a host, for the goal of a step that takes it out: without them `resume` would count the step
+ * as done while the host is still drained. NGINX does not tell, so it has none.
+ */
+export function isInService(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+  of: readonly Front[] = ['dtr'],
+): readonly Check[] {
+  const spec = topology.loadBalancer
+  if (spec === undefined || spec.kind === 'nginx') return []
+  if (spec.kind === 'external')
+    return of
+      .filter(product => Object.keys(answerTo(askMembers(spec, product), facts) ?? {}).length > 0)
+      .map(product => listed(spec, product, host))
+  return spec.hosts.flatMap((on): readonly Check[] => {
+    const names = knownServers(facts, on, host, of)
+      .map(server => server.split('/')[0] ?? '')
+      .filter(pool => !isCutOff(spec.hosts, facts, on, pool))
+    const servers = Object.fromEntries(names.map(pool => [pool, { [host]: 'up' }]))
+    return names.length === 0 ? [] : [{ ...askHaproxy(on), is: { servers } }]
+  })
+}
+
+/** True if a HAProxy reaches no server of a pool while another one does. No member can mend that, so none waits for it. */
+export function isCutOff(balancers: readonly HostName[], facts: Facts, on: HostName, pool: string): boolean {
+  const reachesAny = (balancer: HostName): boolean =>
+    Object.values(answerTo(askHaproxy(balancer), facts)?.servers[pool] ?? {}).includes('up')
+  return !reachesAny(on) && balancers.some(reachesAny)
+}
+
 /** `pool/host` for every pool of these products that the running HAProxy has the host in, sorted: a snapshot keeps another order than it. */
 function knownServers(facts: Facts, on: HostName, host: HostName, of: readonly Front[]): readonly string[] {
   return Object.entries(answerTo(askHaproxy(on), facts)?.servers ?? {})
@@ -188,7 +220,7 @@ function externalMembers(
     .map(product => ({ product, address, port: portOf(topology, product, host) }))
 }
 
-function byWords(spec: ExternalSpec, verb: 'add' | 'remove', to: ExternalMember, host: HostName): Op {
+export function byWords(spec: ExternalSpec, verb: 'add' | 'remove', to: ExternalMember, host: HostName): Op {
   const words = filled(spec[verb], { ...to, host })
   return { exec: { argv: named(verb, to.product, host, words) }, timeoutSeconds: 120, on: spec.host }
 }
