@@ -1,22 +1,14 @@
 import { basename } from 'node:path'
 import { createProducts } from '../catalog/backup/creating.ts'
 import type { Found } from '../catalog/backup/plays/restore.ts'
-import {
-  type BackupSet,
-  fileOf,
-  identityOf,
-  type PartName,
-  proofOf,
-  readSet,
-  setProof,
-} from '../catalog/backup/set.ts'
+import { fileOf, identityOf, proofOf, setProof } from '../catalog/backup/set.ts'
 import { products } from '../catalog/index.ts'
 import type { Product } from '../catalog/product.ts'
 import { swarmIn } from '../catalog/swarm/swarmIn.ts'
 import { quote } from '../plan/quote.ts'
 import { showStore } from '../plan/show.ts'
 import type { BackupSpec } from '../playbook/topology.ts'
-import { readRecord, type Store, type StoredRecord, StoreError } from '../run/store.ts'
+import { readRecord, type Store, StoreError } from '../run/store.ts'
 import { verifyArchive } from '../run/verifyArchive.ts'
 import { openSessions, type Sessions } from '../run/world.ts'
 import { clean } from '../views/clean.ts'
@@ -24,26 +16,9 @@ import { connectWorld } from './reach/connect.ts'
 import { loadValidPlaybook, sha256Of, type ValidPlaybook } from './reach/load.ts'
 import { fetchSecrets, secretsIn } from './reach/secrets.ts'
 import { openStore } from './reach/store/open.ts'
+import { completeSetsOf, type SeenSet, seenSet, seenSets, sumsIn } from './reach/store/sets.ts'
 import { Quit } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
-
-/** What one file of a set is, as its record says. */
-export interface SetPart {
-  readonly part: PartName
-  readonly record?: StoredRecord
-}
-
-/** One folder of a store, as far as it can be told without reading archives. */
-export interface SeenSet {
-  readonly name: string
-  /** Absent: its document is missing or no document of a set. */
-  readonly set?: BackupSet
-  readonly parts: readonly SetPart[]
-  readonly keptAt?: string
-  readonly bytes: number
-  /** Why it is not complete; empty: it is. */
-  readonly missing: readonly string[]
-}
 
 /** A playbook with its store open. */
 export interface OpenBackups {
@@ -96,46 +71,6 @@ export function specOf({ topology, file }: Pick<ValidPlaybook, 'topology' | 'fil
 /** The products that make a set of this name of a cluster. */
 export function productsForSet({ path }: ValidPlaybook, set: string): readonly Product[] {
   return createProducts(set, { playbook: { file: basename(path), sha256: sha256Of(path) } })
-}
-
-/** What a store has, newest first: by when it was begun, since a set may have any name. @throws DepotError */
-export async function seenSets(store: Store): Promise<readonly SeenSet[]> {
-  const names = await store.folders()
-  const seen: SeenSet[] = []
-  for (const name of [...names].reverse()) seen.push(await seenSet(store, name))
-  const begunMs = ({ keptAt }: SeenSet): number => (keptAt === undefined ? 0 : Date.parse(keptAt) || 0)
-  return seen.sort((a, b) => begunMs(b) - begunMs(a))
-}
-
-/** One set by its name. @throws DepotError */
-export async function seenSet(store: Store, name: string): Promise<SeenSet> {
-  const text = await store.text(`${name}/set.json`)
-  const read = text === undefined ? undefined : readSet(text)
-  // Somebody may have given its folder another name.
-  const set = read && { ...read, set: name }
-  const own = await readRecord(store, `${name}/set.json`)
-  const parts: SetPart[] = []
-  const missing: string[] = []
-  if (text === undefined) missing.push('its document set.json is not there')
-  else if (set === undefined) missing.push('its document set.json is not one of a set')
-  for (const part of set?.parts ?? []) {
-    const record = await readRecord(store, `${name}/${fileOf(part)}`)
-    parts.push({ part, ...(record && { record }) })
-    if (record === undefined) missing.push(`${fileOf(part)} was not kept whole`)
-  }
-  const sums = await store.text(`${name}/SHA256SUMS`)
-  const listed = sumsIn(sums ?? '')
-  if (sums === undefined) missing.push('it was never read back whole: no SHA256SUMS')
-  else if (parts.some(({ part, record }) => record && listed.get(fileOf(part)) !== record.sha256))
-    missing.push('it was never read back whole: SHA256SUMS names other files')
-  return {
-    name,
-    ...(set && { set }),
-    parts,
-    ...(own && { keptAt: own.keptAt }),
-    bytes: parts.reduce((sum, one) => sum + (one.record?.bytes ?? 0), 0),
-    missing,
-  }
 }
 
 /**
@@ -226,13 +161,7 @@ export async function chosenSet(
     throw new Quit('usage', `there is no set ${name}`, `runbook backup list ${file} names those there are`)
   }
   const all = await seenSets(store)
-  const whole = all.filter(({ set, missing }) => missing.length === 0 && set?.cluster === topology.name)
-  // Another cluster may have the same name, as one whose playbook was copied: its hosts are others.
-  const isOurs = ({ swarm, registry }: BackupSet): boolean =>
-    swarm.host === ''
-      ? registry?.externalUrl === topology.registry?.externalUrl
-      : topology.hosts[swarm.host]?.address === swarm.address
-  const found = whole.find(({ set }) => set && isOurs(set)) ?? whole[0] ?? all[0]
+  const found = completeSetsOf(topology, all)[0] ?? all[0]
   if (found) return found
   throw new Quit('refused', 'the store holds no set', `runbook backup create ${file} makes one`)
 }
@@ -285,15 +214,6 @@ export async function orQuit<T>(doing: Promise<T>): Promise<T> {
     if (!(error instanceof StoreError)) throw error
     throw new Quit('refused', error.message, error.help)
   }
-}
-
-function sumsIn(text: string): ReadonlyMap<string, string> {
-  return new Map(
-    text.split('\n').flatMap(line => {
-      const [, sum = '', file = ''] = /^([0-9a-f]{64}) {2}(.+)$/.exec(line) ?? []
-      return sum === '' ? [] : [[file, sum] as const]
-    }),
-  )
 }
 
 /**

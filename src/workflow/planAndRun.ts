@@ -11,6 +11,10 @@ import { leaveOutIdle } from './reach/leaveOut.ts'
 import type { ValidPlaybook } from './reach/load.ts'
 import { leaveOutFailing, silentHosts } from './reach/mayFail.ts'
 import { type HostsRead, readHosts, requireAllowed, requireReachable } from './reach/readHosts.ts'
+import { withRestorable } from './reach/restorable.ts'
+import { fetchSecrets } from './reach/secrets.ts'
+import { requireWorkingIdentity } from './reach/store/tryIdentity.ts'
+import type { Survey } from './reach/survey.ts'
 import { keptDurations } from './review/durations.ts'
 import { presentFiles, reportOfSaved, saveDocument, toSave } from './review/planFile.ts'
 import { passOf, requireUnlocked, requireUnlockedBefore } from './runs/lock.ts'
@@ -63,6 +67,8 @@ export interface PlanRequest {
   readonly brief?: boolean
   /** What it closes must not stay closed: a person who stops it means that, too. */
   readonly undoStopped?: true
+  /** Asked before the plan is shown. True: nothing is shown or run, since the caller has another plan to run first. */
+  readonly defer?: (seen: Survey) => boolean
   /** Save the plan there. */
   readonly out?: string
   /** Called once no rule refuses the plan, also where it is only shown. @throws Quit when it is not the one that is wanted */
@@ -94,6 +100,7 @@ export async function planAndRun(
 ): Promise<{ readonly code: number; readonly steps: number }> {
   const hosts = await readWanted(request, args, io)
   try {
+    if (request.defer?.(hosts.seen) === true) return { code: exits.ok, steps: 0 }
     const { saved, report } = await makePlan(request, hosts, args, io)
     const show = args.output === 'json' && !args.dryRun ? io.err : io.out
     const paint = args.output === 'json' ? io.errPaint : io.outPaint
@@ -102,6 +109,7 @@ export async function planAndRun(
     const mayPass = passOf({ ...args, backup: request.by?.verb === 'backup' })
     await refuse(hosts, args, mayPass)
     request.compare?.(saved, show)
+    await requireReadableBackups(request.playbook, hosts, report, args, io)
     if (args.dryRun) return { code: exits.ok, steps: 0 }
     await requireReady(request, hosts, report, args, io)
     await request.agree(report, saved)
@@ -116,7 +124,10 @@ async function readWanted(request: PlanRequest, args: RunArgs, io: Io): Promise<
   const { playbook, maySilent } = request
   const hosts = await readHosts(playbook, request.of, args.dryRun ? 'look' : 'change', io, request.pins)
   try {
-    const left = request.withoutIdle === true ? leaveOutIdle(hosts.seen) : leaveOutFailing(hosts.seen)
+    // A recipe that starts members on an emptied storage would hide the loss, as apply would.
+    const read =
+      request.by?.verb === 'recover' ? await withRestorable(playbook, hosts.seen, hosts, io) : hosts.seen
+    const left = request.withoutIdle === true ? leaveOutIdle(read) : leaveOutFailing(read)
     const seen = { ...left, findings: left.findings.map(one => request.worded?.(one) ?? one) }
     const [old] = args.continues ?? []
     if (old !== undefined) await requireEnded(keptRun(resolve(io.cwd, args.runsDir), old), hosts.sessions)
@@ -154,6 +165,29 @@ async function refuse(
   } catch (error) {
     if (!dryRun) await requireUnlocked(scopeOf(seen.plan), sessions, continues, mayPass)
     throw error
+  }
+}
+
+/** @throws Quit if the plan makes an encrypted backup that the playbook's identity could not read back */
+async function requireReadableBackups(
+  { topology, folder }: ValidPlaybook,
+  { world }: HostsRead,
+  { plan, outlooks }: PlanReport,
+  { dryRun }: RunArgs,
+  io: Io,
+): Promise<void> {
+  const age = topology.backup?.store.age
+  const makesBackup = plan.steps.some(
+    ({ kind }, i) => kind === 'backup.verify' && outlooks[i]?.will !== 'hold',
+  )
+  if (age === undefined || !makesBackup) return
+  try {
+    const secret = dryRun ? await fetchSecrets([age.identity.secret], { env: io.env, folder }) : world.secret
+    await requireWorkingIdentity(age, secret)
+  } catch (error) {
+    // A dry run does not need the secrets of its steps.
+    if (!dryRun || !(error instanceof Quit) || error.exit !== 'unanswered') throw error
+    io.err(`the identity ${age.identity.secret} cannot be read here, so it was not tried\n`)
   }
 }
 

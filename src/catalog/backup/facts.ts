@@ -1,6 +1,6 @@
 import { ask, type Fact } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
-import { fieldsOf, isObject, parseJson, textArg } from '../os/text.ts'
+import { fieldsOf, isObject, member, parseJson, textArg } from '../os/text.ts'
 import { STORED } from './openScripts.ts'
 import { NAMES, PART, SET, SETS } from './scripts.ts'
 
@@ -94,14 +94,15 @@ export const stored: Fact<'some' | 'begun' | 'restored'> = {
   name: 'backup.stored',
   subject: (_, host) => `the images in the storage, seen from ${host}`,
   about:
-    "Whether the open registry's storage has images, args {at, set}: null, 'some', or for a set that is being put back there 'begun' or 'restored'. Test images do not count.",
+    "Whether the open registry's storage has images, args {at, set}: null, 'some', or for a set that is being put back there 'begun' or 'restored'. Test images do not count. With {keepsImages: true}, images that were there before count as restored.",
   scope: 'cluster',
   probe: args => ({
     argv: ['sh', '-c', STORED, 'runbook-backup-stored', textArg(args, 'at'), textArg(args, 'set')],
   }),
-  parse({ code, stdout }) {
+  parse({ code, stdout }, args) {
     const found = /^(none|some|begun|restored)\n$/.exec(stdout)?.[1]
     if (code !== 0 || found === undefined) return undefined
+    if (found === 'some' && member(args, 'keepsImages') === true) return 'restored'
     return found === 'none' ? null : (found as 'some')
   },
 }

@@ -17,7 +17,7 @@ export const model: Model = (line, host, estate) => {
   const [program, flag, , named = '', ...words] = line.argv
   if (program !== 'sh' || flag !== '-c') return undefined
   const own = estate.hosts[host]
-  if (!own || !/^runbook-(backup|restore)-/.test(named)) return undefined
+  if (!own || !/^runbook-(backup|restore|store)-/.test(named)) return undefined
   const { files } = own
   const [folder = '', file = ''] = words
   switch (named) {
@@ -45,6 +45,11 @@ export const model: Model = (line, host, estate) => {
     case 'runbook-backup-set': {
       const content = files[`${folder}/${file}.json`]?.content.replaceAll('\n', '')
       return exit(0, `${content === undefined ? '' : `${content}\n`}end=1\n`)
+    }
+    case 'runbook-store-folders': {
+      const inside = Object.keys(files).filter(path => path.startsWith(`${folder}/`))
+      const names = inside.flatMap(path => /^[^/]+(?=\/)/.exec(path.slice(folder.length + 1)) ?? [])
+      return exit(0, [...new Set(names), ''].join('\n'))
     }
     case 'runbook-restore-key':
       Reflect.deleteProperty(files, `${folder}/papers.tar`)

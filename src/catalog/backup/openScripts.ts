@@ -100,8 +100,9 @@ tar -C "$tags" -rf "$tmp" ${ROOT}/repositories "$broken" || exit
 pack -rf "$tmp" ${ROOT}/blobs
 mv -f "$tmp" "$folder/images.tar"`
 
-/** Read-only. Words: AT SET. What `held` says. */
+/** Read-only. Words: AT SET. Prints the answer of `held`; without a SET, `begun` if the restore of any set broke off. */
 export const STORED = `at=$1 mark=$1/.runbook-restore-$2
+[ -n "$2" ] || for begun in "$mark"*.begun; do [ ! -e "$begun" ] || { echo begun; exit; }; done
 ${HELD}
 held`
 
@@ -117,7 +118,7 @@ as() { setpriv --reuid="$uid" --regid="$uid" --clear-groups "$@"; }
 now=$(held) || exit
 case $now in
   restored) ;;
-  some) echo "runbook: there are images in $at, and a restore would mix two registries: give it an empty storage" >&2; exit 3 ;;
+  some) echo "runbook: there are images in $at, and a restore would mix two registries: runbook explain RB0536 shows the way out" >&2; exit 3 ;;
   *)
     as touch "$mark.begun" && as tar -C "$at" --no-same-owner -xf - <"$folder/images.tar" && image=$(any) || exit
     [ -n "$image" ] || echo empty | as tee "$mark.begun" >/dev/null || exit

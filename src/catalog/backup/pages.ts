@@ -103,7 +103,7 @@ export const restorePages: readonly RulePage[] = [
     title: 'The storage of the open registry has images already',
     severity: 'error',
     why: 'The images of a set are put into an empty storage. Among others they would bring back tags that were deleted or moved since.',
-    fix: 'Give the registry an empty folder or export. If its images are still there, only members are lost, and `runbook apply FILE` brings them back.',
+    fix: 'If these are all its images, only members are lost, and `runbook apply FILE` brings them back. If clients pushed them into an empty registry after a loss, keep both: (1) `systemctl stop docker-registry` on every member; (2) in the storage folder of one member, as the user who owns it, `mv docker docker.new`; (3) `runbook restore FILE --set NAME`, with a set from before the loss; (4) in that folder, `cp -a docker.new/. docker/ && rm -r docker.new`. A tag that is in both then names the image that was pushed after the loss.',
   },
   {
     code: 'RB0537',

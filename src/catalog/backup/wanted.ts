@@ -7,6 +7,7 @@ import { settle } from '../accept.ts'
 import { swarmIn } from '../swarm/swarmIn.ts'
 import { climbOf } from '../upgrades/climb.ts'
 import { asksFresh, freshBackup, type Freshness } from './fresh.ts'
+import { lossPages } from './lossFindings.ts'
 
 /** Pages of what is said where a backup is wanted before a change. */
 export const wantedPages: readonly RulePage[] = [
@@ -19,6 +20,7 @@ export const wantedPages: readonly RulePage[] = [
     fix: '`runbook backup create FILE`, then repeat the command. Or accept the finding with the reason why no backup is needed.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
   },
+  ...lossPages,
 ]
 
 /** Upgrades say the same with codes of their own, since they need a backup also where the playbook names no place for one. */

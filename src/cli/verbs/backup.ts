@@ -8,13 +8,12 @@ import {
   orQuit,
   productsForSet,
   pruneBackups,
-  type SeenSet,
-  seenSets,
   specOf,
   wrongWith,
 } from '../../workflow/backups.ts'
 import { planAndRun, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
+import { type SeenSet, seenSets } from '../../workflow/reach/store/sets.ts'
 import { consent } from '../../workflow/terminal/consent.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'

@@ -76,7 +76,8 @@ async function list(file: string, without: string | undefined, io: Io): Promise<
   const silent = [...seen.unreachable.values()].map(({ host, message }) => ({ host, message }))
   const lost = [...new Set([...playbook.without, ...silent.map(({ host }) => host)])].sort()
   const scene = { topology: playbook.topology, facts: seen.facts, lost }
-  const fits = fitting(scene)
+  const { recipe, next } = seen.restorable ?? {}
+  const fits = recipe === undefined ? fitting(scene) : [{ name: recipe }]
   io.out(
     recipeList(
       {
@@ -93,6 +94,10 @@ async function list(file: string, without: string | undefined, io: Io): Promise<
       io.outPaint,
     ),
   )
+  if (next !== undefined) {
+    io.err(`next: ${next}\n`)
+    return exits.ok
+  }
   const gone = lost.length === 0 ? '' : ` --without ${lost.join(',')}`
   for (const { name } of fits) io.err(`next: runbook recover ${name} ${quote(file)}${gone} --dry-run\n`)
   if (fits.length === 0) io.err(`next: runbook status ${quote(file)}\n`)

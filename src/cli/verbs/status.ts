@@ -4,6 +4,8 @@ import { overdueDrills } from '../../drills/overdue.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { readHosts } from '../../workflow/reach/readHosts.ts'
+import { withRestorable } from '../../workflow/reach/restorable.ts'
+import { adviseRestore } from '../../workflow/review/restoreAdvice.ts'
 import { secondsOf } from '../../workflow/terminal/seconds.ts'
 import { onInterrupt } from '../../workflow/terminal/signals.ts'
 import { exitOfStatus, reportOf } from '../../workflow/review/statusReport.ts'
@@ -31,9 +33,11 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
   const { world, sessions } = first
   let seen: Survey | undefined = first.seen
   const look = async (): Promise<StatusReport> => {
-    const now = seen ?? (await survey(topology, digest, products, world, sessions))
+    const now =
+      seen ??
+      (await withRestorable(playbook, await survey(topology, digest, products, world, sessions), first, io))
     seen = undefined
-    return reportOf(topology, now, args.file, world, sessions, overdue)
+    return adviseRestore(await reportOf(topology, now, args.file, world, sessions, overdue), now.restorable)
   }
   try {
     if (args.watch === true) {

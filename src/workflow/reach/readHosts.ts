@@ -11,6 +11,7 @@ import { withCertificates } from './certificates.ts'
 import { leaveOut } from './leaveOut.ts'
 import { guardQuorums } from './quorumGuard.ts'
 import type { ValidPlaybook } from './load.ts'
+import { withRestorable } from './restorable.ts'
 import { fetchSecrets, secretsIn } from './secrets.ts'
 import { namingSlowHosts } from './slowHosts.ts'
 import { offline, type Survey, survey } from './survey.ts'
@@ -63,14 +64,15 @@ export async function readHosts(
   const seen = await namingSlowHosts(sessions, io.err, watched =>
     survey(topology, playbook.digest, products, world, watched, without),
   )
+  const guarded = withCertificates(
+    guardQuorums(seen, without, topology, products === whole),
+    playbook,
+    to === 'change' ? secret : undefined,
+  )
   return {
     world,
     sessions,
-    seen: withCertificates(
-      guardQuorums(seen, without, topology, products === whole),
-      playbook,
-      to === 'change' ? secret : undefined,
-    ),
+    seen: products === whole ? await withRestorable(playbook, guarded, { world, sessions }, io) : guarded,
     hostKeys: await keysOf(seen, sessions),
   }
 }

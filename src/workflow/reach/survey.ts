@@ -9,6 +9,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { LeasesBefore } from '../../run/lease.ts'
 import { observe } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
+import type { Restorable } from './restorable.ts'
 
 /** The plan for what is there, and what it was made from. */
 export interface Survey {
@@ -20,6 +21,8 @@ export interface Survey {
   readonly findings: readonly Finding[]
   /** Who held the hosts when they were first asked. */
   readonly before?: LeasesBefore
+  /** Set if a part of the cluster is missing and the backup store has it, or could not be read. */
+  readonly restorable?: Restorable
 }
 
 /** Answers may lead to new questions (a balancer's members once its kind is known); more rounds than this is a mistake in the catalog. */

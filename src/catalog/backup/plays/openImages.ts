@@ -25,20 +25,31 @@ function placeOf({
   return host === undefined || at === undefined ? undefined : { host, at }
 }
 
-/** Whether the storage has images. @param set one that may be on its way there */
-export function askImages(topology: Topology, set = ''): Question<'some' | 'begun' | 'restored'> | undefined {
+/**
+ * Asks whether the storage has images.
+ * @param set the set that may be on its way there; '' for any
+ * @param host the member that is asked; the first one by default
+ */
+export function askImages(
+  topology: Topology,
+  set = '',
+  host?: HostName,
+): Question<'some' | 'begun' | 'restored'> | undefined {
   const place = placeOf(topology)
-  return place && ask(stored, place.host, { at: place.at, set })
+  return place && ask(stored, host ?? place.host, { at: place.at, set })
 }
 
 /** What is asked before images are put back. */
 export function asksStored(topology: Topology, found: Found): readonly FactRef[] {
   const question = askImages(topology, found.set.set)
-  return question === undefined || found.set.images?.kind !== 'copy' ? [] : [question]
+  return question === undefined || (found.set.images?.kind ?? 'elsewhere') === 'elsewhere' ? [] : [question]
 }
 
-/** A member serves: the registry stands, and what it has is newer than the set. */
-function stands({ registry }: Topology, facts: Facts): boolean {
+/** True if a member serves from a storage that is not known to be empty: its images are newer than the set. */
+function stands(topology: Topology, facts: Facts, { set }: Found): boolean {
+  const { registry } = topology
+  const question = askImages(topology, set.set)
+  if (question && answerTo(question, facts) === null) return false
   return registry?.hosts.some(host => answerTo(askMember(registry, host), facts)?.serves) === true
 }
 
@@ -81,10 +92,10 @@ export function openRestoreFindings(topology: Topology, facts: Facts, found: Fou
         'RB0536',
         ['storage'],
         `the storage has images already, as ${question.host} sees it`,
-        'give the registry an empty storage; if its images are still there, `runbook apply` is all that is needed',
+        'if these are all its images, `runbook apply FILE` is all that is needed. If clients pushed them after a loss, `runbook explain RB0536` shows how to keep both',
       ),
     ]
-  if (images?.kind === 'snapshot' && stands(topology, facts))
+  if (images?.kind === 'snapshot' && stands(topology, facts, found))
     return [
       restoreFindings.find(
         'RB0535',
@@ -114,7 +125,7 @@ function imagesBack({ topology, facts }: Context, found: Found, needs: readonly 
   const { images } = found.set
   const common = { ...plain, section: 'Restore', needs, takes: { p50Seconds: 600, p90Seconds: 7200 } }
   if (images?.kind === 'snapshot')
-    return stands(topology, facts)
+    return stands(topology, facts, found)
       ? undefined
       : {
           ...common,
@@ -132,16 +143,22 @@ function imagesBack({ topology, facts }: Context, found: Found, needs: readonly 
   const place = placeOf(topology)
   const question = askImages(topology, found.set.set)
   if (images?.kind !== 'copy' || !place || !question || !topology.registry) return undefined
-  const done: Check = { ...question, is: 'restored' }
   if (answerTo(question, facts) === 'some') return undefined
   const { host, at } = place
+  const { registry } = topology
+  // New hosts see the storage only after they have mounted it. It may turn out to have survived.
+  const mayHaveSurvived =
+    topology.storage.kind !== 'local' &&
+    registry.hosts.every(member => answerTo(askMember(registry, member), facts) === null)
+  const asked = mayHaveSurvived ? ask(stored, host, { at, set: found.set.set, keepsImages: true }) : question
+  const done: Check = { ...asked, is: 'restored' }
   const folder = spoolOf(found)
   const uid = String(topology.registry.uid)
   return {
     ...common,
     id: `restore.images@${host}`,
     kind: 'restore.images',
-    title: `Put the images of set ${found.set.set} into the empty storage`,
+    title: `Put the images of set ${found.set.set} into the ${mayHaveSurvived ? 'storage, unless it still has images' : 'empty storage'}`,
     host,
     run: [
       {

@@ -1,0 +1,173 @@
+import { holds } from '../../plan/check.ts'
+import { answerTo, type Facts } from '../../plan/fact.ts'
+import { preview } from '../../plan/preview.ts'
+import type { FactRef, HostName, Plan } from '../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import { swarmSays } from '../docker/preflight.ts'
+import { membersOf } from '../dtr/members.ts'
+import { askReplica, wantedOf } from '../dtr/questions.ts'
+import { objectOf } from '../os/text.ts'
+import type { RecipeName } from '../recover/recipe.ts'
+import { askMember, sees } from '../registry/facts.ts'
+import { marksRef } from '../storage/facts.ts'
+import { directTarget } from '../storage/target.ts'
+import { sectionOf, swarmIn } from '../swarm/swarmIn.ts'
+import { askNode } from '../ucp/facts.ts'
+import { askImages } from './plays/openImages.ts'
+import type { BackupSet } from './set.ts'
+
+/** A part of the cluster that is not on the hosts. Only the backup store can tell whether it was lost or never existed. */
+export interface Loss {
+  readonly recipe: RecipeName
+  /** The finding that refuses to install it anew. */
+  readonly code: 'RB0806' | 'RB1120'
+  /** The state of the hosts, as the beginning of a message. */
+  readonly seen: string
+  /** The part's name in messages. */
+  readonly part: 'cluster' | 'registry'
+  readonly isIn: (set: BackupSet) => boolean
+}
+
+interface Surveyed {
+  readonly plan: Plan
+  readonly facts: Facts
+}
+
+/** Returns the missing parts that the plan would install empty, in the order of a restore. `facts` include the answers to `lossQuestions`. */
+export function findLosses(
+  topology: Topology,
+  surveyed: Surveyed,
+  leftOut: readonly HostName[],
+): readonly Loss[] {
+  return [
+    findSwarmLoss(topology, surveyed, leftOut),
+    findUcpLoss(topology, surveyed),
+    findDtrLoss(topology, surveyed),
+    findImageLoss(topology, surveyed),
+  ].filter(loss => loss !== undefined)
+}
+
+/** Returns the questions that `findLosses` needs beyond those of a plan. A healthy cluster is asked none. */
+export function lossQuestions(topology: Topology, surveyed: Surveyed): readonly FactRef[] {
+  const registry = registryInDoubt(topology, surveyed)
+  return registry?.hosts.flatMap(host => askImages(topology, '', host) ?? []) ?? []
+}
+
+function wouldRun({ plan, facts }: Surveyed, kind: RegExp): boolean {
+  return preview(plan, facts).some(({ will }, i) => will !== 'hold' && kind.test(plan.steps[i]?.kind ?? ''))
+}
+
+function findSwarmLoss(
+  topology: Topology,
+  surveyed: Surveyed,
+  leftOut: readonly HostName[],
+): Loss | undefined {
+  const managers = (swarmIn(topology)?.managers ?? []).filter(host => !leftOut.includes(host))
+  const isGone = managers.every(host => swarmSays(surveyed.facts, host, 'state') === 'inactive')
+  if (managers.length === 0 || !isGone || !wouldRun(surveyed, /^(ucp\.install|swarm\.init)$/))
+    return undefined
+  return {
+    recipe: `${sectionOf(topology)}-total-loss`,
+    code: 'RB1120',
+    seen: 'no manager belongs to a swarm',
+    part: 'cluster',
+    isIn: set => set.parts.includes('swarm'),
+  }
+}
+
+function swarmIdsOf(topology: Topology, facts: Facts): readonly string[] {
+  return (swarmIn(topology)?.managers ?? []).flatMap(host => swarmSays(facts, host, 'clusterId') ?? [])
+}
+
+/** A restore that broke off after its first step leaves the swarm of the set without UCP. */
+function findUcpLoss(topology: Topology, surveyed: Surveyed): Loss | undefined {
+  const { facts } = surveyed
+  const swarmIds = swarmIdsOf(topology, facts)
+  const isGone = topology.ucp?.managers.every(host => answerTo(askNode(host), facts) === null) === true
+  if (swarmIds.length === 0 || !isGone || !wouldRun(surveyed, /^ucp\.install$/)) return undefined
+  return {
+    recipe: 'ucp-total-loss',
+    code: 'RB1120',
+    seen: 'no manager has UCP',
+    part: 'cluster',
+    isIn: set => set.parts.includes('ucp') && swarmIds.includes(set.swarm.clusterId),
+  }
+}
+
+function findDtrLoss(topology: Topology, surveyed: Surveyed): Loss | undefined {
+  const { facts } = surveyed
+  const wanted = wantedOf(topology)
+  const swarmIds = swarmIdsOf(topology, facts)
+  if (!wanted || swarmIds.length === 0) return undefined
+  const { database, carried } = membersOf(wanted, facts)
+  const allAnswered = wanted.dtr.replicas.every(replica => answerTo(askReplica(replica), facts) !== undefined)
+  if (!allAnswered || database !== 'silent' || carried.length > 0) return undefined
+  if (!wouldRun(surveyed, /^dtr\.install$/)) return undefined
+  return {
+    recipe: 'dtr-total-loss',
+    code: 'RB0806',
+    seen: 'no host has a replica of DTR',
+    part: 'registry',
+    // The set of another swarm cannot be restored beside the swarm that runs.
+    isIn: set => set.parts.includes('dtr') && swarmIds.includes(set.swarm.clusterId),
+  }
+}
+
+/** Returns the open registry if the plan would start members and none of them still finds its test image. */
+function registryInDoubt(topology: Topology, surveyed: Surveyed): RegistrySpec | undefined {
+  const { registry } = topology
+  if (!registry || registry.mirrorOf) return undefined
+  if (registry.hosts.some(host => holds(sees(topology, registry, host, host), surveyed.facts)))
+    return undefined
+  return wouldRun(surveyed, /^registry\./) ? registry : undefined
+}
+
+function findImageLoss(topology: Topology, surveyed: Surveyed): Loss | undefined {
+  const registry = registryInDoubt(topology, surveyed)
+  const storage = registry && judgeStorage(topology, registry, surveyed)
+  if (storage === undefined) return undefined
+  return {
+    recipe: 'registry-total-loss',
+    code: 'RB1120',
+    seen: {
+      empty: "the registry's storage has no images",
+      partial: "the restore of the registry's images broke off",
+      unseen: 'no host has the registry or sees its storage yet',
+    }[storage],
+    part: 'registry',
+    // A snapshot would set a storage that survived back in time. Copied images only fill an empty one.
+    isIn: ({ registry: kept, images }) =>
+      kept !== undefined && (images?.kind === 'copy' || (images?.kind === 'snapshot' && storage === 'empty')),
+  }
+}
+
+/** Returns undefined if the storage has survived, or if it is out of reach, which other recipes handle. */
+function judgeStorage(
+  topology: Topology,
+  registry: RegistrySpec,
+  { plan, facts }: Surveyed,
+): 'empty' | 'partial' | 'unseen' | undefined {
+  const isMounted = (host: HostName): boolean =>
+    plan.steps
+      .filter(step => step.kind === 'registry.mount' && step.host === host)
+      .every(({ goal }) => goal.every(check => holds(check, facts)))
+  const folders = registry.hosts.map(host => {
+    const question = askImages(topology, '', host)
+    return { isMounted: isMounted(host), has: question && answerTo(question, facts) }
+  })
+  if (folders.some(({ has }) => has === 'begun')) return 'partial'
+  if (folders.some(({ has }) => has)) return undefined
+
+  const target = directTarget(topology.storage)
+  const views = target ? registry.hosts.map(host => answerTo(marksRef(topology, target, host), facts)) : []
+  const markerCounts = views.flatMap(view =>
+    view === null ? [0] : view && 'marks' in view ? [Object.keys(objectOf(view.marks)).length] : [],
+  )
+  const isBare = registry.hosts.every(host => answerTo(askMember(registry, host), facts) === null)
+  // A new host may only lack the NFS client. Installed members that are refused have lost the way, not the images.
+  if (!isBare && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined
+  if (folders.some(folder => folder.isMounted && folder.has === null)) return 'empty'
+  // Without a mount, only the markers of an earlier apply show that the storage is the old one.
+  if (markerCounts.length > 0) return markerCounts.every(count => count === 0) ? 'empty' : undefined
+  return isBare && folders.some(({ has }) => has === null) ? 'unseen' : undefined
+}

@@ -1,0 +1,49 @@
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { Loss } from './loss.ts'
+
+/** Pages of the findings that keep `apply` from installing anew beside a backup. */
+export const lossPages: readonly RulePage[] = [
+  {
+    code: 'RB1120',
+    severity: 'error',
+    title: 'The cluster or its images are gone, but a backup set has them',
+    acceptable: true,
+    why: 'No manager belongs to a swarm, or the storage of the open registry has no images, and the backup store has a complete set of a cluster with this name. apply would install an empty one. A restore does not overwrite what is in use, and later backups would replace the good ones.',
+    fix: 'Run the `runbook restore` command that the finding names. If the images are only not mounted, mount them first. To start empty, accept the finding with the reason, and delete that entry after the install: it would hide the next loss.',
+  },
+  {
+    code: 'RB1121',
+    severity: 'error',
+    title: 'Nothing is installed, and the backup store cannot be read',
+    acceptable: true,
+    why: 'Empty hosts look the same before a first install and after a total loss. Only the backup store tells the two apart, and it could not be read.',
+    fix: 'Make the store readable from this machine; `runbook backup list FILE` tries it. For a first install, accept the finding with the reason, and delete that entry afterwards.',
+  },
+]
+
+/** Returns the refusal to install anew what a set holds. */
+export function refuseBesideSet(
+  { code, seen, part }: Loss,
+  set: { readonly name: string; readonly keptAt?: string },
+  restoreCommand: string,
+): Finding {
+  const made = set.keptAt === undefined ? '' : ` (made ${set.keptAt.slice(0, 16).replace('T', ' ')} UTC)`
+  return {
+    code,
+    severity: 'error',
+    path: ['backup'],
+    message: `${seen}, and backup set ${set.name}${made} has the ${part}: apply would start an empty one`,
+    help: `\`${restoreCommand}\` brings it back. To start with an empty ${part}, accept ${code}`,
+  }
+}
+
+/** Returns the refusal to install while nobody knows whether the store has a set. */
+export function refuseUnreadStore({ seen, part }: Loss, reason: string, listCommand: string): Finding {
+  return {
+    code: 'RB1121',
+    severity: 'error',
+    path: ['backup', 'to'],
+    message: `${seen}, and runbook could not tell whether a backup has the ${part}: ${reason}`,
+    help: `make the backup store readable (\`${listCommand}\` tries it). For a first install, accept RB1121`,
+  }
+}

@@ -1,0 +1,120 @@
+import { settle } from '../../catalog/accept.ts'
+import { findLosses, type Loss, lossQuestions } from '../../catalog/backup/loss.ts'
+import { lossPages, refuseBesideSet, refuseUnreadStore } from '../../catalog/backup/lossFindings.ts'
+import { pages as dtrPages } from '../../catalog/dtr/pages.ts'
+import type { RecipeName } from '../../catalog/recover/recipe.ts'
+import { Unreachable } from '../../hosts/session.ts'
+import type { Finding } from '../../plan/finding.ts'
+import { quote } from '../../plan/quote.ts'
+import type { StoreAddress } from '../../plan/step.ts'
+import { observe } from '../../run/observe.ts'
+import { StoreError } from '../../run/store.ts'
+import type { Sessions, World } from '../../run/world.ts'
+import { Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+import type { ValidPlaybook } from './load.ts'
+import { fetchSecrets, secretsIn } from './secrets.ts'
+import { openStore } from './store/open.ts'
+import { completeSetsOf, type SeenSet, seenSets } from './store/sets.ts'
+import type { Survey } from './survey.ts'
+
+/** The backup store's answer about a part of the cluster that is missing on the hosts. */
+export interface Restorable {
+  /** An error, or a note if the playbook accepts it. */
+  readonly finding: Finding
+  /** The command to type. Absent if the playbook accepts the finding. */
+  readonly next?: string
+  /** Absent if the store could not be read, or if the playbook accepts the finding. */
+  readonly recipe?: RecipeName
+}
+
+interface Connection {
+  readonly world: World
+  readonly sessions: Sessions
+}
+
+/**
+ * Asks the backup store whether it has what the plan would install empty. A healthy cluster costs no request, to hosts or store.
+ * @returns undefined if nothing is missing, or if no complete set has it
+ */
+async function findRestorable(
+  playbook: ValidPlaybook,
+  seen: Survey,
+  { world, sessions }: Connection,
+  io: Io,
+): Promise<Restorable | undefined> {
+  const { topology, without } = playbook
+  if (topology.backup === undefined) return undefined
+  const questions = lossQuestions(topology, seen).filter(
+    ({ host }) => !seen.unreachable.has(host) && !without.includes(host),
+  )
+  const facts = new Map([...seen.facts, ...(await observe(questions, world, sessions)).facts])
+  const losses = findLosses(topology, { plan: seen.plan, facts }, without)
+  if (losses.length === 0) return undefined
+
+  const sets = await listSets(topology.backup.store, playbook.folder, { world, sessions }, io)
+  const answers = losses.flatMap(loss => judgeLoss(loss, sets, playbook) ?? [])
+  return answers.find(({ next }) => next !== undefined) ?? answers[0]
+}
+
+/** Adds the store's finding to others. It replaces a finding of the same code, which knows only what the managers remember. */
+export function addRestorable<F extends Pick<Finding, 'code'>>(
+  findings: readonly F[],
+  finding: F,
+): readonly F[] {
+  return [finding, ...findings.filter(({ code }) => code !== finding.code)]
+}
+
+/** Returns the survey with the store's answer in it. */
+export async function withRestorable(
+  playbook: ValidPlaybook,
+  seen: Survey,
+  connection: Connection,
+  io: Io,
+): Promise<Survey> {
+  const restorable = await findRestorable(playbook, seen, connection, io)
+  if (restorable === undefined) return seen
+  // RB0869 asks for a new backup, which cannot be made of what is lost.
+  const others = seen.findings.filter(({ code }) => restorable.recipe === undefined || code !== 'RB0869')
+  return { ...seen, restorable, findings: addRestorable(others, restorable.finding) }
+}
+
+type Listing = readonly SeenSet[] | { readonly unreadable: string }
+
+async function listSets(
+  address: StoreAddress,
+  folder: string,
+  { world, sessions }: Connection,
+  { env }: Io,
+): Promise<Listing> {
+  try {
+    // Listing decrypts nothing, so the age identity is not read.
+    const secret = await fetchSecrets(secretsIn('s3' in address ? address.s3 : []), { env, folder })
+    const masked = (reference: string): string => {
+      world.redact.add(secret(reference))
+      return secret(reference)
+    }
+    return await seenSets(openStore(address, { folder, secret: masked, sessions, env }))
+  } catch (error) {
+    if (error instanceof Quit && error.exit !== 'unanswered') throw error
+    if (!(error instanceof StoreError || error instanceof Unreachable || error instanceof Quit)) throw error
+    return { unreadable: error.message.replaceAll(/\n\s*/g, ': ') }
+  }
+}
+
+function judgeLoss(loss: Loss, sets: Listing, { topology, file }: ValidPlaybook): Restorable | undefined {
+  const unlessAccepted = (found: Required<Pick<Restorable, 'finding' | 'next'>> & Restorable): Restorable => {
+    const [finding = found.finding] = settle(topology, [...lossPages, ...dtrPages], [found.finding])
+    return finding.severity === 'error' ? found : { finding }
+  }
+  if ('unreadable' in sets) {
+    // An empty cluster is wanted, whatever the store has.
+    if (topology.accepts?.some(({ code }) => code === loss.code)) return undefined
+    const next = `runbook backup list ${quote(file)}`
+    return unlessAccepted({ finding: refuseUnreadStore(loss, sets.unreadable, next), next })
+  }
+  const newest = completeSetsOf(topology, sets).find(({ set }) => set && loss.isIn(set))
+  if (newest === undefined) return undefined
+  const next = `runbook restore ${quote(file)} --set ${quote(newest.name)}`
+  return unlessAccepted({ finding: refuseBesideSet(loss, newest, next), next, recipe: loss.recipe })
+}

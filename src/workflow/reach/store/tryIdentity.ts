@@ -1,0 +1,27 @@
+import { buffer } from 'node:stream/consumers'
+import { Readable } from 'node:stream'
+import type { StoreAddress } from '../../../plan/step.ts'
+import { Quit } from '../../terminal/exit.ts'
+import { age } from './age.ts'
+
+/**
+ * Encrypts and decrypts one byte. A set is decrypted only by its last step, hours after the first.
+ * @throws Quit if the identity cannot read what the recipients are given
+ */
+export async function requireWorkingIdentity(
+  { recipients, identity }: NonNullable<StoreAddress['age']>,
+  secret: (reference: string) => string,
+): Promise<void> {
+  const seal = age(recipients, identity, secret)
+  try {
+    const sealed = await buffer(seal.sealed(Readable.from([Uint8Array.of(0)])))
+    await buffer(seal.opened(Readable.from([sealed])))
+  } catch (error) {
+    if (error instanceof Quit || !(error instanceof Error)) throw error
+    throw new Quit(
+      'refused',
+      `the identity ${identity.secret} cannot read a backup for ${recipients.join(', ')}: one byte was encrypted as a trial, and ${error.message}`,
+      'add the public key of the identity (`age-keygen -y KEYFILE` prints it) to backup.encrypt.recipients; nothing was changed',
+    )
+  }
+}

@@ -1,0 +1,23 @@
+import type { StatusReport } from '../../views/status.ts'
+import { addRestorable, type Restorable } from '../reach/restorable.ts'
+
+/** Puts the backup store's answer into a status report. Unless the playbook accepts the loss, it replaces all advice to install. */
+export function adviseRestore(report: StatusReport, restorable: Restorable | undefined): StatusReport {
+  if (restorable === undefined) return report
+  const { next, recipe } = restorable
+  const { code, severity, message, help } = restorable.finding
+  const findings = addRestorable(report.findings, { code, severity, message, ...(help && { help }) })
+  if (next === undefined) return { ...report, findings }
+  const { recipes: _, ...rest } = report
+  return {
+    ...rest,
+    findings,
+    health: report.health.map(product =>
+      product.state === 'absent' && product.recipe !== undefined
+        ? { ...product, recipe: `do not install it anew (${code}): \`${next}\`` }
+        : product,
+    ),
+    ...(recipe && { recipes: [recipe] }),
+    next: [next],
+  }
+}
