@@ -5,7 +5,7 @@ import { haproxyAlive } from './address/keepalivedConfig.ts'
 import { askBalancer } from './facts.ts'
 import { haproxyConfig, haproxyPaths } from './haproxyConfig.ts'
 import { nginxConfig, nginxPaths } from './nginxConfig.ts'
-import { type ManagedSpec, pools } from './pools.ts'
+import { type ManagedSpec, type Pool, pools } from './pools.ts'
 import { serviceRuns } from '../os/steps.ts'
 
 /** Everything that differs between the two balancers we configure. */
@@ -19,15 +19,24 @@ export interface Rendered {
   readonly test: readonly string[]
 }
 
-/** The configuration as the playbook means it; `down` are taken out (NGINX only, which cannot do so at run time). */
-export function rendered(topology: Topology, spec: ManagedSpec, down: readonly HostName[] = []): Rendered {
+/**
+ * The configuration as the playbook means it.
+ * @param down hosts to take out; for NGINX only, which cannot do so at run time
+ * @param all other pools than the playbook's, while members change one at a time
+ */
+export function rendered(
+  topology: Topology,
+  spec: ManagedSpec,
+  down: readonly HostName[] = [],
+  all: readonly Pool[] = pools(topology),
+): Rendered {
   if (spec.kind === 'haproxy') {
     const { config, candidate } = haproxyPaths
     const test = ['haproxy', '-c', '-f', candidate]
     const alive = spec.address && haproxyAlive
     return {
       service: 'haproxy',
-      ...haproxyConfig(topology.name, pools(topology), alive),
+      ...haproxyConfig(topology.name, all, alive),
       config,
       candidate,
       test,
@@ -35,7 +44,7 @@ export function rendered(topology: Topology, spec: ManagedSpec, down: readonly H
   }
   const { config, candidate } = nginxPaths
   const test = ['nginx', '-t', '-c', candidate]
-  return { service: 'nginx', ...nginxConfig(topology.name, pools(topology), down), config, candidate, test }
+  return { service: 'nginx', ...nginxConfig(topology.name, all, down), config, candidate, test }
 }
 
 /** The file is in place, the service runs and starts at boot, and the running process has read this very configuration. */
