@@ -71,6 +71,14 @@ function checkSchedule(schedule: string, at: Mistake['path']): void {
   }
 }
 
+/** Debian's cron ignores the whole file if a command is longer. */
+const MAX_COMMAND_BYTES = 998
+
+/** Escapes each '%' that is not escaped yet: to cron a bare '%' ends the command [man 5 crontab]. */
+function escapePercent(command: string): string {
+  return command.replaceAll(/\\.|%/g, found => (found === '%' ? String.raw`\%` : found))
+}
+
 /** A command that cron runs, in a file of its own. @throws Mistake */
 function cronDeed(spec: CronSpec, { host, read }: Site, at: Mistake['path']): Deed {
   const name = read.text(spec.name, [...at, 'name'])
@@ -106,8 +114,15 @@ function cronDeed(spec: CronSpec, { host, read }: Site, at: Mistake['path']): De
   if (!/^[^\r\n]+$/.test(command))
     throw new Mistake('RB0907', [...at, 'command'], 'cron takes one line', 'put more into a script')
   const user = accountName(read.text(spec.user, [...at, 'user']), [...at, 'user'])
-  // To cron a bare '%' is the end of a line [man 5 crontab].
-  const content = `${schedule} ${user} ${command.replaceAll('%', String.raw`\%`)}\n`
+  const escaped = escapePercent(command)
+  if (Buffer.byteLength(escaped) > MAX_COMMAND_BYTES)
+    throw new Mistake(
+      'RB0907',
+      [...at, 'command'],
+      `the command has ${Buffer.byteLength(escaped)} bytes, and cron reads at most ${MAX_COMMAND_BYTES}`,
+      'put it into a script',
+    )
+  const content = `${schedule} ${user} ${escaped}\n`
   return {
     goal: [fileSays({ path, mode: '0644' }, content, host)],
     run: [{ write: path, content, mode: '0644' }],
@@ -118,7 +133,7 @@ function cronDeed(spec: CronSpec, { host, read }: Site, at: Mistake['path']): De
 
 export const cron: Action<CronSpec> = {
   title: 'Run a command at set times',
-  does: 'Keeps one line in a file of its own, /etc/cron.d/NAME. cron notices it within a minute.',
+  does: 'Keeps one line in a file of its own, /etc/cron.d/NAME. cron notices it within a minute. Both `%` and `\\%` reach the shell as `%`.',
   care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so name programs by their whole path.',
   deed: cronDeed,
   deletesData: spec => spec.state === 'absent',

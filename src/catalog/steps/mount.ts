@@ -1,3 +1,4 @@
+import { canonical } from '../../plan/canonical.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import type { MountSpec } from '../../playbook/steps.ts'
@@ -5,38 +6,19 @@ import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
 import { type Action, type Answer, type Deed, scriptOf, type Site } from './action.ts'
 import { Mistake } from './mistake.ts'
+import { DEFAULT_FLAGS, NFS_DEFAULTS, parseFlags, parseNfsSettings } from './mountOptions.ts'
+import { MOUNT_SCRIPT } from './mountScript.ts'
 import { absolute } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
 
 const LOOK =
   'cat /proc/self/mounts && echo "# fstab" && if [ -e /etc/fstab ]; then cat /etc/fstab; fi && echo "# end"'
-/**
- * Words: path, source, type, options; no source: only taken away. The table is replaced whole, by rename, and only once the mount has come
- * about: a line that cannot be mounted keeps a machine from starting. With source and path a remount forgets all former options [man mount].
- */
-const SET = `set -e
-path=$1 source=$2 type=$3 options=$4
-real() { at=$(findfs "$1" 2>/dev/null) || at=$1; readlink -e "$at" || printf '%s\\n' "$at"; }
-now=$(awk -v path="$path" '$2 == path { print $1 }' /proc/self/mounts | tail -n 1)
-if [ -z "$source" ]; then [ -z "$now" ] || umount "$path"
-elif [ -z "$now" ]; then mkdir -p "$path" && mount -t "$type" -o "$options" "$source" "$path"
-elif [ -d "$source" ] || [ -f "$source" ] || [ "$(real "$now")" = "$(real "$source")" ]; then
-  mount -t "$type" -o "remount,$options" "$source" "$path" ||
-    echo "not all options can change while $path is mounted: the others hold from the next start on"
-else echo "$path is the mount of $now already; unmount that first" >&2; exit 1; fi
-touch /etc/fstab
-new=$(mktemp /etc/.fstab.XXXXXX)
-trap 'rm -f "$new"' EXIT
-awk -v path="$path" '/^[ \\t]*#/ || $2 != path' /etc/fstab >"$new"
-[ -z "$source" ] || printf '%s %s %s %s 0 0\\n' "$source" "$path" "$type" "$options" >>"$new"
-chmod 0644 "$new"
-mv "$new" /etc/fstab`
 
 /** What is mounted at `{path}` and what the table of the system says of it: `{now, boot}`, each null or `{source, type}`; boot also `options`, now the `flags` in force. */
 export const mountFact: Fact = {
   name: 'step.mount',
   about:
-    'What is mounted at args {path}: {now: null|{source, type, flags}, boot: null|{source, type, options}} (boot: /etc/fstab).',
+    'What is mounted at args {path}: {now: null|{source, type, flags, nfs?}, boot: null|{source, type, options}} (boot: /etc/fstab; nfs: the cache options in force).',
   scope: 'host',
   // No word of it depends on the path, so that a host's mounts are read once for all questions.
   probe: () => ({ argv: ['sh', '-c', LOOK, 'runbook-step-mounts'] }),
@@ -51,31 +33,19 @@ export const mountFact: Fact = {
       type: kindOf(entry.type),
     })
     return {
-      now: now === undefined ? null : { ...shown(now), flags: { ...allOff, ...flagsOf(now.options) } },
+      now:
+        now === undefined
+          ? null
+          : {
+              ...shown(now),
+              flags: { ...DEFAULT_FLAGS, ...parseFlags(now.options) },
+              ...(kindOf(now.type) === 'nfs' && {
+                nfs: { ...NFS_DEFAULTS, ...parseNfsSettings(now.options) },
+              }),
+            },
       boot: boot === undefined ? null : { ...shown(boot), options: boot.options },
     }
   },
-}
-
-/** Options that every file system has, that the kernel tells, and that a remount can change. */
-const allOff = { ro: false, nosuid: false, nodev: false, noexec: false }
-const opposites: { readonly [option: string]: keyof typeof allOff } = {
-  rw: 'ro',
-  suid: 'nosuid',
-  dev: 'nodev',
-  exec: 'noexec',
-}
-
-/** Those that the options name, the last one counts. */
-function flagsOf(options: string): { readonly [flag: string]: boolean } {
-  return Object.assign(
-    {},
-    ...options.split(',').map(option => {
-      if (option === 'defaults') return allOff
-      const off = opposites[option]
-      return off === undefined ? (option in allOff ? { [option]: true } : {}) : { [off]: false }
-    }),
-  ) as { readonly [flag: string]: boolean }
 }
 
 interface Entry {
@@ -119,7 +89,10 @@ function mountDeed(spec: MountSpec, { host, read }: Site, at: Mistake['path']): 
     return {
       goal: [{ fact: mountFact.name, host, args: { path }, is: { now: null, boot: null } }],
       run: [
-        { exec: { argv: ['sh', '-c', SET, 'runbook-step-mount', path, '', '', ''] }, timeoutSeconds: 120 },
+        {
+          exec: { argv: ['sh', '-c', MOUNT_SCRIPT, 'runbook-step-mount', path, '', '', ''] },
+          timeoutSeconds: 120,
+        },
       ],
       withinSeconds: 5,
       takes: { p50Seconds: 2, p90Seconds: 30 },
@@ -141,12 +114,18 @@ function mountDeed(spec: MountSpec, { host, read }: Site, at: Mistake['path']): 
   return mounted(host, { path, source, type, options })
 }
 
-/** A file system that is mounted at a path now, and at every start. All are words that can stand in /etc/fstab. */
+/**
+ * Mounts a file system now and at every boot. All values must be valid fields of /etc/fstab.
+ * @param unit the only systemd unit that uses the mount. It is stopped while an existing mount is replaced to change its options.
+ *   Without a unit the step fails if a remount cannot apply the options.
+ */
 export function mounted(
   host: HostName,
   what: { readonly path: string; readonly source: string; readonly type: string; readonly options: string },
+  unit?: string,
 ): Deed {
   const { path, source, type, options } = what
+  const nfs = kindOf(type) === 'nfs' ? parseNfsSettings(options) : {}
   return {
     goal: [
       {
@@ -154,14 +133,30 @@ export function mounted(
         host,
         args: { path },
         is: {
-          now: { ...(!isNamedOtherwise(source) && { source, type: kindOf(type) }), flags: flagsOf(options) },
+          now: {
+            ...(!isNamedOtherwise(source) && { source, type: kindOf(type) }),
+            flags: parseFlags(options),
+            ...(Object.keys(nfs).length > 0 && { nfs }),
+          },
           boot: { source, type: kindOf(type), options },
         },
       },
     ],
     run: [
       {
-        exec: { argv: ['sh', '-c', SET, 'runbook-step-mount', path, source, type, options] },
+        exec: {
+          argv: [
+            'sh',
+            '-c',
+            MOUNT_SCRIPT,
+            'runbook-step-mount',
+            path,
+            source,
+            type,
+            options,
+            ...(unit === undefined ? [] : [unit]),
+          ],
+        },
         timeoutSeconds: 120,
       },
     ],
@@ -187,7 +182,7 @@ const answerMounts: Answer = (line, host, estate) => {
     return exit(0, `/dev/sda1 / ext4 rw,relatime 0 0\n${mounted.join('')}# fstab\n${table}# end\n`)
   }
   if (script?.name !== 'runbook-step-mount') return undefined
-  const [path = '', source = '', type = '', options = ''] = script.words
+  const [path = '', source = '', type = '', options = '', unit] = script.words
   const others = table.split('\n').filter(one => one !== '' && one.split(/\s+/)[1] !== path)
   const lines = source === '' ? others : [...others, `${source} ${path} ${type} ${options} 0 0`]
   const { mounts } = pretend(estate, host)
@@ -195,15 +190,22 @@ const answerMounts: Answer = (line, host, estate) => {
   if (source === '') Reflect.deleteProperty(mounts, path)
   else if (now !== undefined && now.source !== source)
     return exit(1, '', `${path} is the mount of ${now.source} already; unmount that first\n`)
+  else if (now !== undefined && unit === undefined && changesNfsSettings(type, now.options ?? '', options))
+    return exit(1, '', `${path} cannot take the options ${options} while it is mounted\n`)
   else mounts[path] = { source, type, options }
   files['/etc/fstab'] = { content: lines.map(one => `${one}\n`).join(''), mode: '0644' }
   return exit(0)
 }
 
+function changesNfsSettings(type: string, before: string, after: string): boolean {
+  const inForce = (options: string): string => canonical({ ...NFS_DEFAULTS, ...parseNfsSettings(options) })
+  return kindOf(type) === 'nfs' && inForce(before) !== inForce(after)
+}
+
 export const mount: Action<MountSpec> = {
   title: 'Mount or unmount a file system, now and at boot',
-  does: 'Changes the mount itself, and then its line in /etc/fstab: a mount that fails leaves no line that could stop the next start.',
-  care: 'Unmounting interrupts its users.',
+  does: 'Changes the mount itself, and then its line in /etc/fstab: a mount that fails leaves no line that could stop the next start. systemd is told of the change. New options are applied by a remount.',
+  care: 'Unmounting interrupts its users. If a remount cannot apply the options, as with most options of NFS, the step fails and says what to do: it never unmounts under running programs.',
   facts: [mountFact],
   deed: mountDeed,
   answer: answerMounts,

@@ -1,11 +1,25 @@
 import type { Op } from '../../plan/step.ts'
 import type { ServiceSpec } from '../../playbook/steps.ts'
-import type { Action, Deed, Site } from './action.ts'
+import type { Model } from '../../twin/estate.ts'
+import { type Action, type Deed, scriptOf, type Site } from './action.ts'
 import { Mistake } from './mistake.ts'
 import { restartDeed } from './restart.ts'
 
 /** What systemctl says, and ends well, where a unit has no section that tells when it starts. */
 const NOT_TO_BE_ENABLED = String.raw`have no (installation config|\[Install\])`
+
+/**
+ * Arguments: `enable` or `disable`, and a unit. systemctl refuses to enable an alias, such as `sshd` on Debian, so the script
+ * uses the unit's real name. Disabling removes the aliases in /etc, after which no later step would find the unit by that name.
+ */
+const SET_BOOT = `unit=$(systemctl show --property=Id "$2" | sed -n 's/^Id=//p')
+case $unit in '' | "$2" | "$2.service") exec systemctl "$1" "$2" ;; esac
+if [ "$1" = disable ] && [ -L "/etc/systemd/system/\${2%."\${unit##*.}"}.\${unit##*.}" ]; then
+  echo "$2 is an alias of $unit, and disabling would remove the alias: write 'name: $unit' in the step" >&2
+  exit 1
+fi
+exec systemctl "$1" "$unit"`
+const SET_BOOT_NAME = 'runbook-step-service-boot'
 
 /** A systemd unit that runs or does not, and starts with the machine or does not. @throws Mistake */
 function serviceDeed(spec: ServiceSpec, site: Site, at: Mistake['path']): Deed {
@@ -19,12 +33,12 @@ function serviceDeed(spec: ServiceSpec, site: Site, at: Mistake['path']): Deed {
       "as systemctl lists it, as in 'chrony'",
     )
   const runs = spec.state !== 'stopped'
-  const systemctl = (...words: readonly string[]): Op => ({
-    exec: { argv: ['systemctl', ...words, name] },
-    timeoutSeconds: 180,
-  })
   const goal = [{ fact: 'os.service', host, args: { name }, is: { active: runs, enabled: spec.enabled } }]
-  const atBoot = spec.enabled ? { ...systemctl('enable'), failsOn: NOT_TO_BE_ENABLED } : systemctl('disable')
+  const atBoot: Op = {
+    exec: { argv: ['sh', '-c', SET_BOOT, SET_BOOT_NAME, spec.enabled ? 'enable' : 'disable', name] },
+    timeoutSeconds: 180,
+    ...(spec.enabled && { failsOn: NOT_TO_BE_ENABLED }),
+  }
   if (spec.state === 'restarted' || spec.state === 'reloaded') {
     if (due === undefined)
       throw new Mistake(
@@ -37,16 +51,25 @@ function serviceDeed(spec: ServiceSpec, site: Site, at: Mistake['path']): Deed {
   }
   return {
     goal,
-    run: [atBoot, systemctl(runs ? 'start' : 'stop')],
+    run: [atBoot, { exec: { argv: ['systemctl', runs ? 'start' : 'stop', name] }, timeoutSeconds: 180 }],
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 15 },
     ...(!runs && { risk: 'interrupts' }),
   }
 }
 
+/** Simulated hosts have no aliases. */
+const answerSetBoot: Model = (line, _host, _estate, within) => {
+  const script = scriptOf(line)
+  return script?.name === SET_BOOT_NAME
+    ? within?.({ ...line, argv: ['systemctl', ...script.words] })
+    : undefined
+}
+
 export const service: Action<ServiceSpec> = {
   title: 'Start, stop, restart or reload a unit',
   does: 'Uses systemctl, then waits until the unit is in the wanted state, now and at boot. `restarted` and `reloaded` come when one of the steps under `onChange` has changed something; if unit files have changed, systemd reads them first.',
-  care: 'Stopping or restarting a unit interrupts its users.',
+  care: 'Stopping or restarting a unit interrupts its users. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
   deed: serviceDeed,
+  answer: answerSetBoot,
 }

@@ -14,7 +14,10 @@ const LOOK_NAME = 'runbook-step-upgrades'
 const CHECK_NAME = 'runbook-step-versions'
 const SET_NAME = 'runbook-step-upgrade'
 
-/** The package sources are read into a folder of their own: what the host knows of them stays as it is. */
+/**
+ * Lists the available upgrades. The package sources are read into a temporary folder, so the host's own lists stay as they are.
+ * `check-update` exits with 100 when there are upgrades, and yum 3 continues a long row on indented lines.
+ */
 const LOOK = `tmp=$(mktemp -d) || exit
 trap 'rm -rf -- "$tmp"' EXIT
 export LC_ALL=C
@@ -25,8 +28,12 @@ if command -v apt-get >/dev/null; then
   grep '^Inst ' "$tmp/all" || :
 else
   dnf=$(command -v dnf || command -v yum) || { echo 'neither apt-get, dnf nor yum is on this host' >&2; exit 3; }
-  own() { "$dnf" -q --setopt=cachedir="$tmp" "$@" check-update >"$tmp/new"; [ $? = 0 ] || [ $? = 100 ]; }
-  list() { sed '/^Obsoleting/,$d' "$tmp/new" | awk 'NF == 3 { print $1, $2 }'; }
+  own() { "$dnf" -q --setopt=cachedir="$tmp" "$@" check-update >"$tmp/new"; case $? in 0 | 100) ;; *) return 1 ;; esac; }
+  list() {
+    awk '/^Obsoleting/ { exit }
+      { row = /^[ \\t]/ ? row $0 : $0 }
+      split(row, field) == 3 && field[1] ~ /[.][a-z0-9_]+$/ && field[2] ~ /[0-9].*-/ { print field[1], field[2] }' "$tmp/new"
+  }
   own || exit
   list >"$tmp/all"
   own --security || exit

@@ -11,7 +11,12 @@ import { answerPasswords, passwordFact, passwordHash } from './passwordHash.ts'
 import { pretend, pretended } from './pretend.ts'
 
 const LOOK = 'getent passwd "$1"; rc=$?; [ $rc = 2 ] && { echo none; exit 0; }; [ $rc = 0 ] && id -nG -- "$1"'
-const ADD = 'getent passwd "$1" >/dev/null || { name=$1; shift; exec useradd "$@" "$name"; }'
+/** Arguments: name, options of useradd. useradd fails if a group has the user's name, unless it is told to use that group. */
+const ADD = `name=$1
+shift
+getent passwd "$name" >/dev/null && exit
+if getent group "$name" >/dev/null; then set -- --gid "$name" "$@"; fi
+exec useradd "$@" "$name"`
 
 /** A user of the host: null, or `{uid, shell, home, groups: {name: true}}`; its own group is among the groups. */
 export const userFact: Fact = {
@@ -200,7 +205,7 @@ const answerUsers: Answer = (line, host, estate) => {
 
 export const user: Action<UserSpec> = {
   title: 'Create or remove a user',
-  does: 'Sets account, ids, groups, shell, home folder, comment, SSH keys and the hash of its password. Groups and keys are only added.',
+  does: 'Sets account, ids, groups, shell, home folder, comment, SSH keys and the hash of its password. Groups and keys are only added. Without `group`, a new user gets the group of the same name, also if that exists already.',
   care: 'Removing an account keeps its home folder. To take a key away, remove its line from authorized_keys with `line`.',
   facts: [userFact, accountFact, keysFact, passwordFact],
   deed: userDeed,

@@ -1,5 +1,8 @@
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
+import { PassThrough, type Readable } from 'node:stream'
+import { createGunzip } from 'node:zlib'
+import type { ReadEntry } from 'tar'
 
 /** The sha256 of a file, read piece by piece. @throws what reading a file throws */
 export async function digestOf(path: string): Promise<string> {
@@ -9,32 +12,77 @@ export async function digestOf(path: string): Promise<string> {
   return hash.digest('hex')
 }
 
-/** What `docker save` put into an archive. */
+/** The images in an archive of `docker save`. */
 export interface SavedImages {
   readonly names: readonly string[]
-  /** Of all that is in it, without compression. */
+  /** Disk space that the images take once loaded. A compressed layer counts twice: containerd keeps it beside its unpacked form. */
   readonly unpackedBytes: number
 }
 
-/** Reads an archive of images through. Undefined: it is none, or it is damaged. */
+const GZIP_MAGIC = Buffer.from([0x1f, 0x8b, 0x08])
+const ZSTD_MAGIC = Buffer.from([0x28, 0xb5, 0x2f, 0xfd])
+/** Node 20 cannot decompress zstd, so the size of such a layer is a generous estimate. */
+const ZSTD_RATIO = 4
+
+/** Reads a whole archive of images. Returns undefined if the file is damaged or is no such archive. */
 export async function imagesIn(path: string): Promise<SavedImages | undefined> {
-  const { list } = await import('tar')
-  let unpackedBytes = 0
+  const { Parser } = await import('tar')
+  const sizes: Promise<number>[] = []
   let manifest: Promise<Buffer> | undefined
+  const parser = new Parser({
+    strict: true,
+    onReadEntry(entry) {
+      if (entry.path === 'manifest.json') manifest = entry.concat()
+      else sizes.push(measureEntry(entry).catch(() => Number.NaN))
+    },
+  })
   try {
-    await list({
-      file: path,
-      strict: true,
-      onReadEntry(entry) {
-        unpackedBytes += entry.size
-        if (entry.path === 'manifest.json') manifest = entry.concat()
-      },
+    await new Promise((resolve, reject) => {
+      parser.on('error', reject).on('end', resolve)
+      createReadStream(path).on('error', reject).pipe(parser)
     })
-    const items = JSON.parse(((await manifest) ?? Buffer.from('')).toString()) as readonly {
+    const unpackedBytes = (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0)
+    if (manifest === undefined || Number.isNaN(unpackedBytes)) return undefined
+    const items = JSON.parse((await manifest).toString()) as readonly {
       readonly RepoTags?: readonly string[] | null
     }[]
     return { names: items.flatMap(one => one.RepoTags ?? []), unpackedBytes }
   } catch {
     return undefined
   }
+}
+
+/** Returns the size of an entry, plus its unpacked size if it is compressed, as layers are from Docker Engine 29 on. */
+async function measureEntry(entry: ReadEntry): Promise<number> {
+  const stream = entry.pipe(new PassThrough())
+  const head = await peek(stream, ZSTD_MAGIC.length)
+  if (!head.subarray(0, GZIP_MAGIC.length).equals(GZIP_MAGIC)) {
+    stream.resume()
+    return head.equals(ZSTD_MAGIC) ? entry.size * (1 + ZSTD_RATIO) : entry.size
+  }
+  let bytes = entry.size
+  try {
+    for await (const piece of stream.pipe(createGunzip()) as AsyncIterable<Buffer>) bytes += piece.length
+  } finally {
+    // The parser waits for the rest of a damaged layer.
+    stream.unpipe().resume()
+  }
+  return bytes
+}
+
+/** Returns the first bytes of a stream and leaves them in it. */
+function peek(stream: Readable, count: number): Promise<Buffer> {
+  return new Promise(resolve => {
+    const finish = (head: Buffer): void => {
+      stream.off('readable', read)
+      resolve(head)
+    }
+    const read = (): void => {
+      const head = stream.read(count) as Buffer | null
+      if (head === null) return
+      finish(head)
+      stream.unshift(head)
+    }
+    stream.on('readable', read).once('end', () => finish(Buffer.alloc(0)))
+  })
 }

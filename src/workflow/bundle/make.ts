@@ -85,7 +85,13 @@ function archivesLying(
   return async release => {
     const { product, version } = release
     const known = before?.archives.find(one => one.product === product && one.version === version)
-    if (known && files.includes(known.file) && (await digestOf(join(folder, known.file))) === known.sha256)
+    // Earlier versions did not unpack compressed layers, and listed about the size of the archive itself.
+    const isMeasured = known !== undefined && known.unpackedBytes > 1.1 * known.bytes
+    if (
+      isMeasured &&
+      files.includes(known.file) &&
+      (await digestOf(join(folder, known.file))) === known.sha256
+    )
       return known
     for (const file of files) {
       const saved = seen.get(file) ?? (await imagesIn(join(folder, file)))

@@ -23,6 +23,15 @@ describe('a command at set times', () => {
   })
 
   it.each([
+    [String.raw`date +\%F-%H`, String.raw`date +\%F-\%H`],
+    [String.raw`echo a\\%b \n`, String.raw`echo a\\\%b \n`],
+  ])('escapes no % twice in %s', (command, written) => {
+    expect(made(cron({ command, schedule: '@daily' })).run).toMatchObject([
+      { content: `@daily root ${written}\n` },
+    ])
+  })
+
+  it.each([
     ...['@daily', '@reboot', '*/5 * * * *', '0 0,12 1 */2 *', '0 4 8-14 * sun', '0 4 * jan mon-fri'],
     ...['59 23 31 12 7', '0 0 1 1 0', '5-59/10 */24 * JAN,Jul Sat,Sun', '*/90 * * * *', '5/10 * * * *'],
   ])('comes at %s', schedule => {
@@ -52,6 +61,7 @@ describe('a command at set times', () => {
     ['schedule', { schedule: '* * * *' }],
     ['schedule', { schedule: 'daily' }],
     ['command', { command: 'a\nb' }],
+    ['command', { command: 'a'.repeat(999) }],
     ['user', { user: 'a b' }],
   ])('is refused with another %s', (key, more) => {
     expect(wrong(cron(more))).toMatchObject([expect.stringContaining(`RB0907 steps.0.cron.${key}`)])

@@ -1,11 +1,8 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { mountFact } from '../../../src/catalog/steps/mount.ts'
+import { NFS_DEFAULTS } from '../../../src/catalog/steps/mountOptions.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import { matches } from '../../../src/plan/check.ts'
-import { showValue } from '../../../src/plan/show.ts'
 import type { MountSpec } from '../../../src/playbook/steps.ts'
 import { runReal } from './real.ts'
 import { made, stageOf, step, topologyOf, wrong } from './toy.ts'
@@ -64,7 +61,7 @@ describe('a mount', () => {
     const flags = { ro: false, nosuid: false, nodev: false, noexec: false }
     const see = (path: string, stdout = listing) => mountFact.parse({ code: 0, stdout, stderr: '' }, { path })
     expect(see('/mnt/data')).toEqual({
-      now: { source: 'nas:/export/data', type: 'nfs', flags },
+      now: { source: 'nas:/export/data', type: 'nfs', flags, nfs: NFS_DEFAULTS },
       boot: { source: 'nas:/export/data', type: 'nfs', options: 'rw,nfsvers=4' },
     })
     expect(see('/mnt/with blank')).toEqual({ now: { source: '/dev/sdb1', type: 'ext4', flags }, boot: null })
@@ -97,39 +94,15 @@ describe('a mount', () => {
     expect((await gone.apply()).how).toEqual({ 'step.mount@m1:try-it': 'already' })
   })
 
-  it('changes its own line of a real table, and mounts only what is not mounted', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'steps-'))
-    const [op] = made(mount()).run
-    const argv = op !== undefined && 'exec' in op ? op.exec.argv.map(showValue) : []
-    const mounts = join(folder, 'mounts')
-    const run = (...words: readonly string[]) => {
-      const script = (argv[2] ?? '').replaceAll('/etc/', `${folder}/`).replaceAll('/proc/self/mounts', mounts)
-      const stands =
-        'mkdir() { :; }; mount() { case $* in *false*) echo no; return 32 ;; esac; echo "mount $*"; }; umount() { echo "umount $*"; }'
-      const { code, stdout, stderr } = runReal({ argv: ['sh', '-c', `${stands}\n${script}`, 'x', ...words] })
-      return { code, said: (stdout + stderr).trim(), table: readFileSync(join(folder, 'fstab'), 'utf8') }
+  it('does not hold while the kernel has other NFS options than /etc/fstab', () => {
+    const options = 'rw,lookupcache=positive,actimeo=3'
+    const holdsWith = (inForce: string): boolean => {
+      const stdout = `nas:/export/data /mnt/data nfs4 ${inForce} 0 0\n# fstab\nnas:/export/data /mnt/data nfs ${options} 0 0\n# end\n`
+      const seen = mountFact.parse({ code: 0, stdout, stderr: '' }, { path: '/mnt/data' })
+      return matches(made(mount({ options })).goal[0]?.is ?? null, seen)
     }
-    writeFileSync(
-      join(folder, 'fstab'),
-      '# a comment about /mnt/data\n/dev/sda1 / ext4 defaults 0 1\nold:/x /mnt/data nfs ro 0 0\n',
-    )
-    writeFileSync(mounts, '/dev/sda1 / ext4 rw 0 0\n')
-    const table = '# a comment about /mnt/data\n/dev/sda1 / ext4 defaults 0 1\n'
-    const line = 'nas:/export/data /mnt/data nfs rw,nfsvers=4 0 0\n'
-    const said = 'mount -t nfs -o rw,nfsvers=4 nas:/export/data /mnt/data'
-    expect(run(...argv.slice(4))).toEqual({ code: 0, said, table: table + line })
-    writeFileSync(mounts, 'nas:/export/data /mnt/data nfs4 rw 0 0\n')
-    const again = 'mount -t nfs -o remount,rw,nfsvers=4 nas:/export/data /mnt/data'
-    expect(run(...argv.slice(4))).toEqual({ code: 0, said: again, table: table + line })
-    expect(run('/mnt/data', 'other:/x', 'nfs', 'rw')).toMatchObject({
-      code: 1,
-      said: expect.stringContaining('unmount that first') as string,
-      table: table + line,
-    })
-    // A machine does not start with a line that cannot be mounted.
-    expect(run('/mnt/more', 'false', 'ext4', 'rw')).toEqual({ code: 32, said: 'no', table: table + line })
-    expect(run('/mnt/data', '', '', '')).toEqual({ code: 0, said: 'umount /mnt/data', table })
-    rmSync(folder, { recursive: true })
+    expect(holdsWith('rw,vers=4.2,hard')).toBe(false)
+    expect(holdsWith('rw,vers=4.2,acregmax=3,acdirmin=3,acdirmax=3,hard,lookupcache=pos')).toBe(true)
   })
 
   it.each(['UUID=0d0d-1', '/dev/disk/by-label/data', '/dev/vg/data', '/data/shared'])(

@@ -2,8 +2,8 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { osOf } from '../../../src/catalog/os/bareHost.ts'
 import { findings } from '../../../src/catalog/steps/rules.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
-import { showValue } from '../../../src/plan/show.ts'
 import type { ServiceSpec } from '../../../src/playbook/steps.ts'
+import { runWithStubs } from './stubs.ts'
 import { made, stageOf, step, topologyOf, wrong } from './toy.ts'
 
 const service = (state: ServiceSpec['state'], enabled: boolean, name = 'chrony'): ServiceSpec => ({
@@ -12,6 +12,13 @@ const service = (state: ServiceSpec['state'], enabled: boolean, name = 'chrony')
   state,
   enabled,
 })
+
+const SYSTEMCTL = `case $* in
+'show '*' mysql') echo Id=mariadb.service ;;
+'show '*) echo "Id=$3.service" ;;
+'enable mysql') echo 'Refusing to operate on alias name' >&2; exit 1 ;;
+*) echo "systemctl $*" ;;
+esac`
 
 describe('a service', () => {
   beforeAll(loadStepTools)
@@ -23,9 +30,16 @@ describe('a service', () => {
     ['stopped', true, ['systemctl enable chrony', 'systemctl stop chrony']],
   ] as const)('that is %s, enabled %s', (state, enabled, commands) => {
     const { goal, run, risk } = made(service(state, enabled))
-    expect(run.map(op => ('exec' in op ? op.exec.argv.map(showValue).join(' ') : ''))).toEqual(commands)
+    expect(runWithStubs(run, { systemctl: SYSTEMCTL }).stdout.trim().split('\n')).toEqual(commands)
     expect(goal).toMatchObject([{ fact: 'os.service', is: { active: state === 'running', enabled } }])
     expect(risk).toBe(state === 'stopped' ? 'interrupts' : 'none')
+  })
+
+  it('is enabled by its real name when the step names an alias', () => {
+    const { run } = made(service('running', true, 'mysql'))
+    expect(runWithStubs(run, { systemctl: SYSTEMCTL }).stdout).toBe(
+      'systemctl enable mariadb.service\nsystemctl start mysql\n',
+    )
   })
 
   it('has the name of a unit', () => {

@@ -11,6 +11,7 @@ import { showValue } from '../../../src/plan/show.ts'
 import type { Command } from '../../../src/plan/step.ts'
 import type { PackageSpec } from '../../../src/playbook/steps.ts'
 import { runReal } from './real.ts'
+import { runWithStubs } from './stubs.ts'
 import { made, seen, stageOf, step, topologyOf, wrong } from './toy.ts'
 
 const packages = (more: Partial<PackageSpec>): PackageSpec => ({
@@ -94,6 +95,30 @@ esac`,
     expect(said(chrony)).toEqual(['install chrony tzdata systemd-timesyncd-'])
     writeFileSync(`${root}/also`, 'Remv docker-ee:amd64 [19.03]\n')
     expect(said(chrony)).toEqual([expect.stringContaining('docker-ee would have to go too')])
+  })
+
+  it('are read from yum, which wraps long rows and exits with 100', () => {
+    const yum = `cat <<'END'
+
+bash.x86_64                  4.2.46-35.el7_9        updates
+NetworkManager-config-server.noarch
+                             1:1.18.8-2.el7_9       updates
+java-11-openjdk-headless.x86_64
+                             1:11.0.23.0.9-2.el7_9.centos.1
+                                                    updates
+Security: kernel-3.10.0-1160.el7.x86_64 is the currently running version
+Obsoleting Packages
+grub2.x86_64                 1:2.02-0.87.el7        updates
+END
+exit 100`
+    const probe = { exec: upgradesFact.probe(undefined), timeoutSeconds: 9 }
+    expect(
+      upgradesFact.parse(runWithStubs([probe], { yum, rpm: 'echo 1-1' }), undefined)?.packages,
+    ).toMatchObject([
+      { name: 'NetworkManager-config-server.noarch', to: '1:1.18.8-2.el7_9' },
+      { name: 'bash.x86_64', to: '4.2.46-35.el7_9' },
+      { name: 'java-11-openjdk-headless.x86_64', to: '1:11.0.23.0.9-2.el7_9.centos.1' },
+    ])
   })
 
   it('are told apart from what could not be read', () => {

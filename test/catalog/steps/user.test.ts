@@ -5,6 +5,7 @@ import { userFact } from '../../../src/catalog/steps/user.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { UserSpec } from '../../../src/playbook/steps.ts'
 import { runReal, seeReal } from './real.ts'
+import { runWithStubs } from './stubs.ts'
 import { made, stageOf, step, topologyOf, wrong } from './toy.ts'
 
 const user = (more: Partial<UserSpec> = {}): UserSpec => ({
@@ -17,6 +18,13 @@ const user = (more: Partial<UserSpec> = {}): UserSpec => ({
 
 describe('a user', () => {
   beforeAll(loadStepTools)
+
+  it('joins an existing group of its own name, which useradd would refuse to create', () => {
+    const added = (getent: string): string =>
+      runWithStubs(made(user()).run, { getent, useradd: 'echo "$*"' }).stdout
+    expect(added('[ "$1" = group ]')).toBe('--gid deploy --create-home deploy\n')
+    expect(added('exit 2')).toBe('--create-home deploy\n')
+  })
 
   it('is what the playbook says of it, and other groups stay', () => {
     const { goal, run } = made(

@@ -1,0 +1,61 @@
+import type { Json } from '../../plan/step.ts'
+
+type Settings = { readonly [name: string]: Json }
+
+/** Flags that every file system has, that the kernel reports, and that a remount can change. */
+export const DEFAULT_FLAGS = { ro: false, nosuid: false, nodev: false, noexec: false }
+
+const OPPOSITE_FLAGS: ReadonlyMap<string, string> = new Map([
+  ['rw', 'ro'],
+  ['suid', 'nosuid'],
+  ['dev', 'nodev'],
+  ['exec', 'noexec'],
+])
+
+/** Returns the flags that the options name. The last mention of a flag counts. */
+export function parseFlags(options: string): Settings {
+  return mergeOptions(options, name => {
+    if (name === 'defaults') return DEFAULT_FLAGS
+    const opposite = OPPOSITE_FLAGS.get(name)
+    if (opposite !== undefined) return { [opposite]: false }
+    return Object.hasOwn(DEFAULT_FLAGS, name) ? { [name]: true } : {}
+  })
+}
+
+/** The values that the kernel leaves out of /proc/mounts [nfs(5)]. */
+export const NFS_DEFAULTS = {
+  lookupcache: 'all',
+  ac: true,
+  cto: true,
+  hard: true,
+  acregmin: 3,
+  acregmax: 60,
+  acdirmin: 30,
+  acdirmax: 60,
+}
+
+const CACHE_TIMES = ['acregmin', 'acregmax', 'acdirmin', 'acdirmax']
+
+/** Returns the named NFS options that decide whether clients see each other's writes, as the kernel spells them. */
+export function parseNfsSettings(options: string): Settings {
+  const cacheTimes = (seconds: number): Settings =>
+    Object.fromEntries(CACHE_TIMES.map(name => [name, seconds]))
+  const settings = mergeOptions(options, (name, value) => {
+    if (name === 'lookupcache') return { lookupcache: value === 'positive' ? 'pos' : value }
+    if (name === 'actimeo') return cacheTimes(Number(value))
+    if (CACHE_TIMES.includes(name)) return { [name]: Number(value) }
+    if (name === 'ac' || name === 'noac') return { ac: name === 'ac' }
+    if (name === 'cto' || name === 'nocto') return { cto: name === 'cto' }
+    return ['hard', 'soft', 'softerr'].includes(name) ? { hard: name === 'hard' } : {}
+  })
+  return settings['ac'] === false ? { ...settings, ...cacheTimes(0) } : settings
+}
+
+function mergeOptions(options: string, parse: (name: string, value: string) => Settings): Settings {
+  return Object.fromEntries(
+    options.split(',').flatMap(option => {
+      const [name = '', value = ''] = option.split('=')
+      return Object.entries(parse(name, value))
+    }),
+  )
+}
