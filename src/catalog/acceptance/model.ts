@@ -3,6 +3,7 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Estate, Model } from '../../twin/estate.ts'
 import { engineIsUp, peekEngine, swarmOf } from '../docker/estate.ts'
 import { isAdmin, nobodyListens } from '../dtr/modelApi.ts'
+import { reachesUcp } from '../dtr/modelTrust.ts'
 import { plainName } from '../dtr/settings.ts'
 import { pingOf, replicaOn, storeName, type TwinDtr, twinDtr } from '../dtr/state.ts'
 import { serversOf, serverState } from '../loadBalancer/model.ts'
@@ -131,7 +132,7 @@ function pull(
     const down = Object.keys(peekEngine(estate, host).containers).some(name => name.startsWith('dtr-nginx-'))
     return down ? nobodyListens(Number(port)) : exit(70, '', 'no replica is here\n')
   }
-  if (ping.code !== 200) return exit(22, '', 'status 500\n')
+  if (ping.code !== 200 || !reachesUcp(estate)) return exit(22, '', 'status 500\n')
   if (!isAdmin(estate, config)) return exit(22, '', '{"details":"incorrect username or password"}\n')
   const found = ref.startsWith('sha256:')
     ? Object.entries(dtr.tags).find(([tag, one]) => tag.startsWith(`${name}:`) && one.digest === ref)?.[1]

@@ -24,7 +24,7 @@ import { versions } from './upgradeFindings.ts'
 import { converge } from './plays/converge.ts'
 import { founder, renewedUntil } from '../ucp/cluster.ts'
 import { untoldHosts } from './returning.ts'
-import { recipes } from './verdict.ts'
+import { describeVerdict, recipes } from './verdict.ts'
 import {
   askAsked,
   askCluster,
@@ -397,11 +397,11 @@ function disallowed(wanted: Wanted, intent: Changes, facts: Facts): readonly Fin
     .map(({ step, operation, verdict: then }) => {
       // That a start would make it well is hoped, not seen.
       const { verdict: now } = intent.diagnosis
-      const verdict = now === 'lost' || now === 'unknown' || now === 'unwell' ? now : then
+      const verdict = ['lost', 'unknown', 'unwell', 'no-login'].includes(now) ? now : then
       return find(
         'RB0885',
         ['dtr'],
-        `${step.id} (${operation}) is not allowed while the registry is ${verdict === 'lost' ? 'without its majority' : verdict}`,
+        `${step.id} (${operation}) is not allowed while the registry is ${describeVerdict(verdict)}`,
         recipes[verdict],
       )
     })

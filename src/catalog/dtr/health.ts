@@ -15,6 +15,7 @@ const words: { readonly [verdict in Verdict]: string } = {
   healthy: 'healthy',
   degraded: 'degraded',
   unwell: 'unwell',
+  'no-login': 'logins fail',
   lost: 'lost majority',
   ghost: 'ghost',
   unknown: 'could not tell',
@@ -40,10 +41,13 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
       recipe: `${census.untold.join(', ')} did not tell what is there of the registry: see that ${census.untold.length === 1 ? 'the host answers and its engine runs' : 'these hosts answer and their engines run'}`,
     }
   const cutOff = withoutStorage(topology, facts).map(({ host }) => host)
+  const suspects = verdict === 'no-login' ? census.failingManagers : []
   const recipe =
     cutOff.length > 0 && (verdict === 'degraded' || verdict === 'unwell')
       ? `the storage of the images does not answer ${cutOff.join(', ')}: mend that, and no replica is to be taken out for it; \`runbook recover storage-loss\` proves it and restarts who does not get well`
-      : recipeOf(diagnosis)
+      : suspects.length > 0
+        ? `UCP is not healthy on ${suspects.join(', ')}; ${recipes['no-login']}`
+        : recipeOf(diagnosis)
   return {
     ...common,
     state: stateOf(diagnosis),
@@ -65,6 +69,8 @@ function recipeOf({ verdict, even, strays, ghosts, failed, stopped, half }: Diag
     return `a join broke off and left half a member: apply takes it out and joins it anew${who(half)}`
   if (verdict === 'ghost') return `${recipes.ghost}${who(ghosts)}`
   if (verdict === 'degraded') return `${recipes.degraded}${who([...failed, ...stopped])}`
+  if (verdict === 'unwell' && stopped.length > 0)
+    return `containers of replicas have not started: \`runbook apply FILE\` starts them${who(stopped)}`
   if (verdict !== 'healthy') return recipes[verdict]
   if (strays.length > 0)
     return `parts of an id that the database does not know: apply with --prune clears them${who(strays)}`

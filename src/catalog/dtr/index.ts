@@ -6,7 +6,7 @@ import { facts } from './facts.ts'
 import { blobLinks } from './blobLinks.ts'
 import { copied } from './copied.ts'
 import { images } from './images.ts'
-import { data, works } from './lossFacts.ts'
+import { data, majority, works } from './lossFacts.ts'
 import { mount } from './mount.ts'
 import { asks, findings } from './findings.ts'
 import { kinds } from './kinds.ts'
@@ -34,7 +34,7 @@ import { withoutStorage } from './withoutStorage.ts'
 export const dtr: Product = {
   name: 'dtr',
   wanted: topology => wantedOf(topology) !== undefined,
-  facts: [...facts, works, data, copied, images, blobLinks, mount, storeKey, used],
+  facts: [...facts, works, majority, data, copied, images, blobLinks, mount, storeKey, used],
   asks,
   plays: { converge },
   quorums,

@@ -17,6 +17,13 @@ export const kinds: readonly KindPage[] = [
     care: 'Interrupts nobody; its data is used as it is.',
   },
   {
+    kind: 'dtr.login',
+    title: "Point the registry's logins at a healthy manager",
+    when: 'The database works, but logins fail: DTR checks them with the one UCP address that it was last given, and that manager is away.',
+    does: 'Runs `reconfigure` with the address of a healthy manager, unless logins work again by then. Dead members that were given up are removed first.',
+    care: 'Recreates the containers of one replica after another. Logins fail until it is done.',
+  },
+  {
     kind: 'dtr.install',
     title: 'Install the first replica',
     when: 'No host has a replica.',

@@ -1,7 +1,7 @@
 import { ask, type Fact } from '../../plan/fact.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { fieldsOf, isMissing, textArg } from '../os/text.ts'
-import { cluster } from './facts.ts'
+import { cluster, ping } from './facts.ts'
 import { admin, type Wanted } from './questions.ts'
 import { dataScript } from './scripts.ts'
 
@@ -24,6 +24,20 @@ export const works: Fact<{ readonly works: boolean }> = {
     if (seen?.code !== undefined) return seen.code >= 500 ? { works: false } : undefined
     // Where storage is away every member calls itself unwell, and the database works all the same.
     return { works: seen?.writable === true }
+  },
+}
+
+/** Asks with the same command as `dtr.ping`, so it costs nothing beside it. */
+export const majority: Fact<{ readonly seen: boolean }> = {
+  name: 'dtr.majority',
+  subject: (_, host) => `the majority of the DTR database as seen from ${host}`,
+  about:
+    'Whether the replica on this host reaches a majority of the database, by GET /_ping, which needs no login, args {port}: {seen}. False if nothing listens.',
+  scope: 'cluster',
+  probe: args => ping.probe(args),
+  parse(exit, args) {
+    const answer = ping.parse(exit, args)
+    return answer === undefined ? undefined : { seen: answer?.database === true }
   },
 }
 
@@ -54,4 +68,9 @@ export function askWorks(wanted: Wanted, replica: ReplicaSpec) {
 /** `dtr.data` of one replica on its host. */
 export function askData({ host, id }: ReplicaSpec) {
   return ask(data, host, { id })
+}
+
+/** `dtr.majority` as one replica sees it. */
+export function askMajority({ host, httpsPort }: ReplicaSpec) {
+  return ask(majority, host, { port: httpsPort })
 }

@@ -1,9 +1,11 @@
 import { usedHosts } from '../usedHosts.ts'
+import { holds } from '../../plan/check.ts'
 import { answerTo, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { askEngine } from '../docker/preflight.ts'
+import { isHealthy } from '../ucp/cluster.ts'
 import { isWell } from './clusterStatus.ts'
 import type { Part } from './containers.ts'
 import { askCluster, askMark, askPing, askReplica, askSettings, type Wanted } from './questions.ts'
@@ -39,10 +41,15 @@ export interface Stray {
 /** What all facts together say of the registry. */
 export interface Members {
   /**
-   * 'told': the database named its members. 'broken': every answer is a server's error, as without a majority. 'refused': somebody answers and does
-   * not name them, as to a wrong password, which says nothing of the database. 'silent': nobody answers.
+   * - told: the database named its members
+   * - no-login: `/_ping`, which needs no login, says that the database works; the login for the member list fails on the server's side
+   * - broken: every answer is a server error, as without a majority
+   * - refused: a replica rejects the login, which says nothing of the database
+   * - silent: no replica answers
    */
-  readonly database: 'told' | 'broken' | 'refused' | 'silent'
+  readonly database: 'told' | 'no-login' | 'broken' | 'refused' | 'silent'
+  /** Managers whose UCP was not seen to be healthy. */
+  readonly failingManagers: readonly HostName[]
   /** The replica that told. */
   readonly witness: ReplicaSpec | undefined
   /** By id. */
@@ -126,14 +133,18 @@ export function membersOf(wanted: Wanted, facts: Facts): Members {
     const planned = dtr.replicas.find(one => one.id === id && one.host === host)
     return planned !== undefined && containers === 0 && answerTo(askMark(planned), facts)?.ours !== true
   }
+  const failingManagers = wanted.ucp.managers.filter(host => !holds(isHealthy(wanted.ucp, host), facts))
+  const databaseState = (): Members['database'] => {
+    if (witness) return 'told'
+    if (codes.some(code => code < 500)) return 'refused'
+    const works = dtr.replicas.some(one => answerTo(askPing(one), facts)?.database === true)
+    // A login at a manager without power may time out, and then there is no status code.
+    if (works && (codes.length > 0 || failingManagers.length > 0)) return 'no-login'
+    return codes.length === 0 ? 'silent' : 'broken'
+  }
   return {
-    database: witness
-      ? 'told'
-      : codes.length === 0
-        ? 'silent'
-        : codes.every(code => code >= 500)
-          ? 'broken'
-          : 'refused',
+    database: databaseState(),
+    failingManagers,
     witness,
     members,
     strays: witness ? carried.filter(one => !ids.has(one.id)).map(({ id, host }) => ({ id, host })) : [],

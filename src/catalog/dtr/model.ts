@@ -112,6 +112,15 @@ function script(
       const known = api('runbook-dtr-unknown', words, stdin, host, estate)
       return known.code === 3 ? bootstrapper({ ...line, argv: words.slice(2) }, estate) : known
     }
+    case 'runbook-dtr-login':
+      return request(estate, host, Number(words[0]), stdin, 'GET', '/api/v0/meta/cluster_status')?.code ===
+        200
+        ? exit(0)
+        : bootstrapper({ ...line, argv: words.slice(1) }, estate)
+    case 'runbook-dtr-try': {
+      const ended = bootstrapper({ ...line, argv: words }, estate)
+      return 'finish' in ended ? ended : { ...ended, code: 0 }
+    }
     case 'runbook-dtr-start':
     case 'runbook-dtr-restart':
       return start(words[0] ?? '', host, estate)

@@ -4,7 +4,7 @@ import { osOf } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { twinUcp } from '../ucp/estate.ts'
 import { createHash } from 'node:crypto'
-import { trustsUcp } from './modelTrust.ts'
+import { reachesUcp, trustsUcp } from './modelTrust.ts'
 import {
   hasMajority,
   hostSeconds,
@@ -50,7 +50,7 @@ export function request(
   const dtr = twinDtr(estate)
   const ping = pingOf(estate, host, port)
   if (!dtr || !ping) return undefined
-  if (ping.code === 500)
+  if (ping.code === 500 || !reachesUcp(estate))
     return {
       code: 500,
       body: '{"errors":[{"code":"INTERNAL_ERROR","message":"An internal server error occurred."}]}',

@@ -19,9 +19,16 @@ export function askingOf(flag: (name: string) => string): Pick<TwinDtr, 'asks'> 
 export function trustsUcp(estate: Estate): boolean {
   const asks = twinDtr(estate)?.asks
   const host = asks && managerAt(estate, asks.url)
-  // A manager that does not answer is another story: which of them a registry then asks is not documented.
+  // A manager that does not answer is a matter of `reachesUcp`.
   if (!asks || host === undefined || !controllerOn(estate, host)) return true
   return asks.ca.trim() === authorityAt(estate, asks.url).trim()
+}
+
+/** False while the one manager that the registry checks logins with does not answer. */
+export function reachesUcp(estate: Estate): boolean {
+  const asks = twinDtr(estate)?.asks
+  const host = asks && managerAt(estate, asks.url)
+  return host === undefined || controllerOn(estate, host) !== undefined
 }
 
 function managerAt(estate: Estate, url: string): string | undefined {

@@ -73,6 +73,8 @@ function operationOf(
       return { operation: 'install', ...named }
     case 'dtr.start':
       return { operation: 'start', ...named }
+    case 'dtr.login':
+      return { operation: 'start' }
     case 'dtr.repair':
       return { operation: 'emergency-repair', ...named }
     case 'dtr.join':

@@ -18,6 +18,17 @@ export const replicaScript = `{ docker volume ls --quiet --filter name=dtr- && e
 export const clusterScript = `date -u +%s
 exec curl -sS -k --max-time 8 --config - -w '\\n%{http_code}\\n' "https://127.0.0.1:$1/api/v0/meta/cluster_status"`
 
+/**
+ * Words: PORT, then a command; standard input: curl configuration with the login. Runs the command unless the replica on this host accepts
+ * the login.
+ */
+export const unlessLoginWorksScript = `port=$1; shift
+code=$(curl -s -k --max-time 20 --config - -o /dev/null -w '%{http_code}' "https://127.0.0.1:$port/api/v0/meta/cluster_status")
+[ "$code" = 200 ] || exec "$@"`
+
+/** Words: a command, whose failure is ignored. */
+export const tryScript = '"$@" || true'
+
 /** Read-only: name, image and published ports of each replica's front on this host. */
 export const portsScript = `docker ps --all --no-trunc --filter name=dtr-nginx- --format '{{.Names}}|{{.Image}}|{{.Ports}}' || exit
 echo end`

@@ -4,6 +4,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { StatusRow } from '../product.ts'
 import { FRESH_SECONDS } from './clusterStatus.ts'
 import { neededIn, type Part } from './containers.ts'
+import { membersOf } from './members.ts'
 import {
   askCluster,
   askPing,
@@ -40,6 +41,11 @@ export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
   rows.push(...certificateRows(wanted, facts))
   const seen = answerTo(askCluster(wanted, donor), facts)
   const row = { item: 'DTR database' }
+  if (membersOf(wanted, facts).database === 'no-login')
+    return [
+      ...rows,
+      { ...row, state: 'degraded', detail: 'has its majority; logins fail, so members cannot be listed' },
+    ]
   if (seen === undefined) return [...rows, { ...row, state: 'unknown', detail: 'could not tell' }]
   if (seen === null) return [...rows, { ...row, state: 'absent', detail: 'no replica answers' }]
   if (seen.code !== undefined) return [...rows, { ...row, state: 'degraded', detail: `answers ${seen.code}` }]

@@ -2,9 +2,10 @@ import type { Members, SeenMember } from './members.ts'
 
 /**
  * One word for the registry as a whole, inferred from the health endpoints. 'unwell': its database has its majority, and most
- * members call themselves ill all the same, as all do at once when their storage is away.
+ * members call themselves ill all the same, as all do at once when their storage is away. 'no-login': its database has its majority,
+ * and UCP does not check its logins.
  */
-export type Verdict = 'none' | 'healthy' | 'degraded' | 'unwell' | 'lost' | 'ghost' | 'unknown'
+export type Verdict = 'none' | 'healthy' | 'degraded' | 'unwell' | 'no-login' | 'lost' | 'ghost' | 'unknown'
 
 /** The verdict with what it was reached from. */
 export interface Diagnosis {
@@ -43,6 +44,7 @@ export const allowed: { readonly [verdict in Verdict]: readonly Operation[] } = 
   healthy: ['start', 'join', 'remove-healthy', 'destroy', 'reconfigure', 'backup', 'upgrade'],
   degraded: ['start', 'remove-failed', 'destroy', 'backup'],
   unwell: ['start'],
+  'no-login': ['start'],
   lost: ['start', 'emergency-repair'],
   ghost: ['start', 'remove-failed', 'destroy', 'backup'],
   unknown: ['start'],
@@ -56,6 +58,8 @@ export const recipes: { readonly [verdict in Verdict]: string } = {
     'a member is not well: bring its host back, or let `runbook recover dtr-replica-loss` (its host answers) or dtr-node-loss (it does not) start it, or take it out and join it anew',
   unwell:
     'the database works, and most members call themselves ill: mend what they share (storage, UCP, clocks, network), and they get well; none is to be taken out for it. `runbook recover` names what fits',
+  'no-login':
+    'the database has its majority, but the UCP manager that checks logins does not answer: bring that manager back, or let `runbook recover dtr-login-loss` point the registry at another one; no replica needs a repair',
   lost: 'the majority is lost: bring nodes back (engine, network, disk); when they are gone for good, `runbook recover dtr-majority-loss`: emergency-repair from the best survivor, then join',
   ghost:
     'a member of which nothing is left: remove its id through a healthy replica, then join (apply, or `runbook recover dtr-replica-loss`)',
@@ -82,6 +86,7 @@ export function diagnose(census: Members): Diagnosis {
 function verdictOf(census: Members, healthy: number): Verdict {
   const { database, members, carried, kept, untold } = census
   if (database === 'broken') return 'lost'
+  if (database === 'no-login') return 'no-login'
   if (database === 'refused') return 'unknown'
   if (database === 'silent') {
     if (carried.some(one => one.containers > 0)) return 'unknown'
@@ -97,4 +102,15 @@ export function wordFor(members: number, healthy: number, ghosts: number, writes
   if (healthy < Math.floor(members / 2) + 1) return writes ? 'unwell' : 'lost'
   if (ghosts > 0) return 'ghost'
   return healthy === members ? 'healthy' : 'degraded'
+}
+
+/** Completes the sentence "the registry is …". */
+export function describeVerdict(verdict: Verdict): string {
+  const words: { readonly [verdict in Verdict]?: string } = {
+    lost: 'without its majority',
+    none: 'not installed',
+    unknown: 'silent',
+    'no-login': 'without logins',
+  }
+  return words[verdict] ?? verdict
 }

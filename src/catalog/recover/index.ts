@@ -1,6 +1,7 @@
 import type { Topology } from '../../playbook/topology.ts'
 import { balancerLoss } from './balancerLoss.ts'
 import { lockedManagers, lockedSwarm } from './lockedManagers.ts'
+import { loginLoss } from './loginLoss.ts'
 import { majorityLoss } from './majorityLoss.ts'
 import { managerLoss, swarmManagerLoss } from './managerLoss.ts'
 import { quorumLoss, swarmQuorumLoss } from './quorumLoss.ts'
@@ -19,6 +20,7 @@ export const recipes: readonly Recipe[] = [
   lockedManagers,
   lockedSwarm,
   storageLoss,
+  loginLoss,
   replicaLoss,
   nodeLoss,
   majorityLoss,

@@ -10,7 +10,7 @@ import { makings } from '../dtr/plays/converge.ts'
 import { join } from '../dtr/plays/join.ts'
 import { repair } from '../dtr/plays/repair.ts'
 import { whole } from '../dtr/plays/verify.ts'
-import { askCluster, askHelper, stateOf, wantedOf } from '../dtr/questions.ts'
+import { askCluster, askHelper, askPing as askReplicaPing, stateOf, wantedOf } from '../dtr/questions.ts'
 import type { Play } from '../product.ts'
 import { askPing } from '../ucp/facts.ts'
 import { asApplyDoes } from './named.ts'
@@ -105,7 +105,16 @@ export function unfitForRepair(scene: Scene, recipe: Recipe['name']): readonly F
     return [notThis(recipe, 'no host that answers carries a part of a registry', path)]
   if (verdict === 'healthy' || verdict === 'degraded' || verdict === 'ghost')
     return [notThis(recipe, `the registry has its majority and is ${verdict}`, path)]
-  if (told.some(one => one?.writable))
+  const connected = wanted.dtr.replicas.filter(one => answerTo(askReplicaPing(one), facts)?.database === true)
+  if (verdict === 'no-login')
+    return [
+      notThis(
+        recipe,
+        `the database has its majority (seen from ${names(connected.map(({ host }) => host))}), and only logins fail: that is dtr-login-loss`,
+        path,
+      ),
+    ]
+  if (connected.length > 0 || told.some(one => one?.writable))
     return [
       notThis(
         recipe,

@@ -1,6 +1,7 @@
 import { swarmSays } from '../docker/preflight.ts'
 import { haltedNodes } from '../swarm/nodeFindings.ts'
 import type { sectionOf } from '../swarm/swarmIn.ts'
+import { loginPart } from './loginLoss.ts'
 import { asApplyDoes, hostKinds } from './named.ts'
 import type { Recipe } from './recipe.ts'
 import { under } from './under.ts'
@@ -48,13 +49,16 @@ function lostIn(section: ReturnType<typeof sectionOf>): Recipe {
     },
     products: lost =>
       under(
-        asApplyDoes(
-          {
-            ...hostKinds,
-            [section]: ['demote', 'strike', 'joinManager'].map(kind => `${section}.${kind}`),
-          },
-          lost,
-        ),
+        [
+          ...asApplyDoes(
+            {
+              ...hostKinds,
+              [section]: ['demote', 'strike', 'joinManager'].map(kind => `${section}.${kind}`),
+            },
+            lost,
+          ),
+          ...(isUcp ? [loginPart(lost)] : []),
+        ],
         recipe.applies,
         lost,
       ),

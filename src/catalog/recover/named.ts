@@ -80,6 +80,7 @@ export const hostKinds = {
 export const registryKinds = [
   'dtr.clear',
   'dtr.start',
+  'dtr.login',
   'dtr.remove',
   'dtr.destroy',
   'dtr.join',

@@ -13,6 +13,7 @@ import { askNode } from '../ucp/facts.ts'
 import { nodesSeen } from '../ucp/leavers.ts'
 import { haltedNodes } from '../swarm/nodeFindings.ts'
 import { authStore, type Databases, etcd } from '../ucp/plays/alone.ts'
+import { loginPart } from './loginLoss.ts'
 import { asApplyDoes } from './named.ts'
 import { remaining } from './narrow.ts'
 import { find } from './pages.ts'
@@ -199,12 +200,12 @@ export const quorumLoss: Recipe = {
   ],
   source:
     'docker/docs ee/admin/disaster-recovery.md, engine/swarm/admin_guide.md; the repair in place: dockerpac/dr, 6 and 12 (public drill of UCP 3.2)',
-  includes: ['ucp-manager-loss'],
+  includes: ['ucp-manager-loss', 'dtr-login-loss'],
   applies: scene => {
     const other = otherSection(scene, 'ucp', 'ucp-quorum-loss')
     return other.length > 0 ? other : unfitForRefounding(scene, 'ucp-quorum-loss')
   },
-  products: lost => under(managersPart(lost), quorumLoss.applies, lost),
+  products: lost => under([...managersPart(lost), loginPart(lost)], quorumLoss.applies, lost),
 }
 
 /** The same without UCP. */

@@ -17,6 +17,7 @@ export type RecipeName =
   | 'lb-loss'
   | 'dtr-replica-loss'
   | 'dtr-node-loss'
+  | 'dtr-login-loss'
   | 'dtr-majority-loss'
   | 'dtr-total-loss'
   | 'ucp-locked'

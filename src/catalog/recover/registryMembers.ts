@@ -2,6 +2,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { wantedOf } from '../dtr/questions.ts'
+import { describeVerdict } from '../dtr/verdict.ts'
 import { withoutStorage } from '../dtr/withoutStorage.ts'
 import { haltedNodes } from '../swarm/nodeFindings.ts'
 import { asApplyDoes, hostKinds, registryKinds } from './named.ts'
@@ -55,7 +56,7 @@ export const replicaLoss: Recipe = {
     return [
       ...(verdict === 'degraded' || verdict === 'ghost'
         ? []
-        : [notThis('dtr-replica-loss', `the registry is ${wordOf(verdict)}`, ['dtr'])]),
+        : [notThis('dtr-replica-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]),
       ...(gone.length > 0
         ? [
             notThis('dtr-replica-loss', `${names(gone)} is no ready node any more: that is dtr-node-loss`, [
@@ -103,8 +104,8 @@ export const nodeLoss: Recipe = {
     const { verdict } = seen.diagnosis
     const hosts = lostNodes(scene, topology.dtr?.replicas.map(({ host }) => host) ?? [])
     return [
-      ...(['lost', 'unwell', 'none', 'unknown'].includes(verdict)
-        ? [notThis('dtr-node-loss', `the registry is ${wordOf(verdict)}`, ['dtr'])]
+      ...(['lost', 'unwell', 'no-login', 'none', 'unknown'].includes(verdict)
+        ? [notThis('dtr-node-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]
         : []),
       ...(hosts.length === 0
         ? [notThis('dtr-node-loss', 'every host of a replica is a ready node', ['dtr'])]
@@ -127,9 +128,4 @@ export const nodeLoss: Recipe = {
       nodeLoss.applies,
       lost,
     ),
-}
-
-function wordOf(verdict: string): string {
-  if (verdict === 'lost') return 'without its majority'
-  return verdict === 'none' ? 'not installed' : verdict === 'unknown' ? 'silent' : verdict
 }

@@ -60,7 +60,14 @@ export const siteLoss: Recipe = {
     'the site comes back: site-rejoin, never two of its managers at once',
   ],
   source: 'dockerpac/dr (14 actions, 5 checkpoints); docker/docs ee/admin/disaster-recovery.md',
-  includes: ['ucp-quorum-loss', 'ucp-manager-loss', 'dtr-majority-loss', 'dtr-node-loss', 'dtr-replica-loss'],
+  includes: [
+    'ucp-quorum-loss',
+    'ucp-manager-loss',
+    'dtr-login-loss',
+    'dtr-majority-loss',
+    'dtr-node-loss',
+    'dtr-replica-loss',
+  ],
   applies: scene => {
     const { topology, lost } = scene
     const both =

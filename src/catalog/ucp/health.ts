@@ -71,11 +71,14 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
     : { ...common, state: 'healthy', verdict: ['healthy'] }
 }
 
+/** Containers named SERVICE.SLOT.TASK belong to swarm, which replaces ended ones and keeps them as history. */
+const SWARM_TASK = /^[^.]+\.[^.]+\.[^.]+$/
+
 /** How to start what stands still of UCP on a manager. One container always ends, and is well so. */
 function stillOn(host: HostName, facts: Facts): readonly string[] {
   const seen = answerTo(askContainers(host, 'ucp-'), facts)
   const names = Object.entries(seen ?? {})
-    .filter(([name, { up }]) => !up && name !== 'ucp-reconcile')
+    .filter(([name, { up }]) => !up && name !== 'ucp-reconcile' && !SWARM_TASK.test(name))
     .map(([name]) => name)
   return names.length === 0 ? [] : [`on ${host}: docker start ${names.sort().join(' ')}`]
 }

@@ -12,6 +12,7 @@ const member = (id: string, state: SeenMember['state']): SeenMember => ({
 })
 const census = (states: readonly SeenMember['state'][], more: Partial<Members> = {}): Members => ({
   database: 'told',
+  failingManagers: [],
   witness: undefined,
   members: states.map((state, i) => member(`r${i}`, state)),
   strays: [],

@@ -234,7 +234,14 @@ export const losses: readonly Loss[] = [
       off(estate, 'm1')
       off(estate, 'm2')
     },
-    does: ['docker.refound@m3', 'ucp.etcd@m3', 'ucp.authStore@m3', 'ucp.forget@m3', 'ucp.nodesBack@m3'],
+    does: [
+      'docker.refound@m3',
+      'ucp.etcd@m3',
+      'ucp.authStore@m3',
+      'ucp.forget@m3',
+      'ucp.nodesBack@m3',
+      'dtr.login@d1',
+    ],
   },
   {
     what: 'two of three managers on new machines',
@@ -253,6 +260,7 @@ export const losses: readonly Loss[] = [
       'ucp.nodesBack@m3',
       'ucp.rejoin@m1',
       'ucp.rejoin@m2',
+      'dtr.login@d1',
     ],
   },
   {

@@ -34,7 +34,9 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
       change(estate, bareEstate(own.topology))
       const { plan } = await own.look(estate, recipe.products(lost), lost)
       const founded = plan.steps.findIndex(step => step.kind === 'docker.refound')
-      for (let ended = founded + 1; ended < plan.steps.length; ended += 1) {
+      // Logins work again without their step once their manager has rejoined.
+      const last = plan.steps.findLastIndex(step => step.kind !== 'dtr.login')
+      for (let ended = founded + 1; ended <= last; ended += 1) {
         const part = { ...plan, steps: plan.steps.slice(0, ended) }
         const cut = await play(part, { ...own.stage, estate }, {})
         expect(cut.run.outcome).toBe('done')

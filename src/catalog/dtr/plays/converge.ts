@@ -20,6 +20,7 @@ import {
 } from '../questions.ts'
 import { first } from './first.ts'
 import { join } from './join.ts'
+import { moveLogins } from './login.ts'
 import { objectStorage } from './objectStorage.ts'
 import { migrate } from './migrate.ts'
 import { ports, reconfigure } from './reconfigure.ts'
@@ -75,15 +76,16 @@ export const converge: Play = given => {
     const isThere = database !== 'told' && intent.census.carried.some(({ containers }) => containers > 0)
     const isOff = isThere && engineIsOff(wanted.topology, context.facts, one.host)
     if (state === 'stopped' || isMember(one.id, 'stopped') || isOff) return true
-    return (
-      state === 'running' && (isMember(one.id, 'failed') || database === 'broken' || database === 'refused')
-    )
+    return state === 'running' && (isMember(one.id, 'failed') || !['told', 'silent'].includes(database))
   })
   for (const host of usedHosts(wanted.topology).sort())
     if (answerTo(askHelper({ host }), context.facts)?.left) add([clear(made, { host }, needs())])
+  // No replica can be seen to be healthy without a login.
+  const loginsFail = intent.census.database === 'no-login'
   stopped.forEach((replica, i) => {
-    add([start(made, replica, needs(), i === stopped.length - 1 ? stopped : [])])
+    add([start(made, replica, needs(), i === stopped.length - 1 && !loginsFail ? stopped : [])])
   })
+  if (loginsFail) add([moveLogins(made, needs())])
   for (const make of ports(made)) add([make(needs())])
   const staying = new Set(intent.census.members.map(one => one.id))
   const removal = (now: Making, one: SeenMember): Step => {

@@ -1,9 +1,10 @@
 import type { Step, StepId } from '../../../plan/step.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { repairCommand, RUN_LIMIT_SECONDS } from '../commands.ts'
-import { askWorks } from '../lossFacts.ts'
+import { askMajority, askWorks } from '../lossFacts.ts'
 import { askReplica, clusterIsWhole, replicaIsUp } from '../questions.ts'
 import { type Making, replicaGoal } from './converge.ts'
+import { moveLoginsIfFailing } from './login.ts'
 import { haveImage, lane, readyForBootstrapper, section } from './ready.ts'
 
 /**
@@ -23,11 +24,16 @@ export function repair(making: Making, needs: readonly StepId[]): Step {
       ...readyForBootstrapper(making),
       { ...askReplica(survivor), is: { [survivor.id]: {} } },
       { ...askWorks(making, survivor), is: { works: false } },
+      // A failing login gives the same server error as a lost majority.
+      ...run.dtr.replicas.map(one => ({ ...askMajority(one), is: { seen: false } })),
     ],
     during: [],
     run: [
       haveImage(making),
       { exec: repairCommand(run, survivor), timeoutSeconds: RUN_LIMIT_SECONDS, failsOn: FATAL_LINE },
+      // The manager that checked its logins may have been lost with the other members.
+      { await: [{ ...askMajority(survivor), is: { seen: true } }], withinSeconds: 600 },
+      moveLoginsIfFailing(making, survivor),
       { await: [...replicaIsUp(making, survivor), clusterIsWhole(making, survivor)], withinSeconds: 600 },
     ],
     goal: [...replicaGoal(making, survivor), { ...askWorks(making, survivor), is: { works: true } }],
