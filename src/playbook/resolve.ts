@@ -2,6 +2,7 @@ import { finder } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Host, HostName, Json } from '../plan/step.ts'
 import { type Kind, pinFile, type ReadLocal } from './localFile.ts'
+import { withFreshLookups } from './nfsOptions.ts'
 import { pages } from './pages.ts'
 import type { Path } from './placed.ts'
 import { checkReferences } from './references.ts'
@@ -61,6 +62,7 @@ export function resolve(
   const swarm = resolveSwarm(playbook, roles)
   const dtr = resolveDtr(playbook, loadBalancer, pin, findings)
   const registry = resolveRegistry(playbook, loadBalancer, pin)
+  const storage = resolveStorage(playbook.storage ?? { kind: 'local' }, find, findings)
   const { steps, absent, facts, bundleStore } = playbook
   const { vars, hostVars, placeOf } = resolveValues(playbook, { roles, sources, given, find, findings })
   const pinText = (file: string, path: Path): LocalFile => pin(file, 'text', path)
@@ -78,7 +80,8 @@ export function resolve(
     ...(swarm !== undefined && { swarm }),
     ...(dtr !== undefined && { dtr }),
     ...(registry !== undefined && { registry }),
-    storage: resolveStorage(playbook.storage ?? { kind: 'local' }, find, findings),
+    // DTR mounts its export itself, and other options would mean reconfiguring every replica.
+    storage: registry === undefined ? storage : withFreshLookups(storage),
     ...(loadBalancer !== undefined && { loadBalancer }),
     ...(playbook.bundle !== undefined && {
       bundle: resolveBundle(playbook.bundle, read, bundleStore && bucketAddress(bundleStore)),

@@ -23,6 +23,7 @@ export function resolveRegistry(
     externalUrl:
       registry.externalUrl?.replace(/\/$/, '') ??
       `${scheme}://${front.name.includes(':') ? `[${front.name}]` : front.name}${isUsual ? '' : `:${front.port}`}`,
+    ...(registry.externalUrl !== undefined && { isUrlStated: true }),
     ...(certificates !== undefined && {
       certificates: resolveCertificates(certificates, ['registry', 'certificates'], pin),
     }),

@@ -1060,7 +1060,7 @@ export interface RegistrySection {
    */
   port?: number
   /**
-   * URL that clients use, `https://name[:port]`. Default: the balancer's name and port for the registry, or the first host.
+   * URL that clients use, `https://name[:port]`. Default: the balancer's name and port for the registry, or the first host; members then answer with relative URLs, which also work behind a proxy that ends TLS.
    */
   externalUrl?: string
   certificates?: Certificates
@@ -1170,7 +1170,7 @@ export interface NfsStorage {
    */
   url: string
   /**
-   * Mount options, passed on unchanged. NFS 4 needs `nfsvers=4`. Without them, a registry that is installed already keeps its mount as it is.
+   * Mount options. NFS 4 needs `nfsvers=4`. The open registry adds `lookupcache=positive` unless they set that cache, so that each member sees a new layer at once. DTR gets them unchanged; without them, an installed DTR keeps its mount as it is.
    */
   options?: string
 }

@@ -285,6 +285,8 @@ export interface RegistrySpec {
   readonly port: number
   /** http(s)://host[:port] that clients use. */
   readonly externalUrl: string
+  /** The playbook states `externalUrl`. Absent: the URL is derived from the balancer or the first host. */
+  readonly isUrlStated?: true
   /** Absent: it speaks plain HTTP. */
   readonly certificates?: CertificateSpec
   /** Passwords by name. Absent, and no token server: anybody may pull and push. */

@@ -104,6 +104,7 @@ function sectionOf(seen: SeenRegistry, hosts: readonly HostName[], todo: Say, no
     version: seen.version.split('.').slice(0, 2).join('.'),
     secret: 'env:REGISTRY_SECRET',
     ...(port !== 5000 && { port }),
+    ...adoptExternalUrl(seen, todo),
     ...(users !== null &&
       users.length > 0 && { users: Object.fromEntries(users.map(name => [name, passwordOf(name)])) }),
     ...(tls && {
@@ -133,6 +134,25 @@ function sectionOf(seen: SeenRegistry, hosts: readonly HostName[], todo: Say, no
     }),
     ...(image !== undefined && { image }),
   }
+}
+
+/** Keeps `http.host`, and reports the parts of the registry's URL that a playbook cannot express. */
+function adoptExternalUrl(
+  { externalUrl, prefix }: SeenRegistry,
+  todo: Say,
+): Pick<RegistrySection, 'externalUrl'> {
+  if (prefix !== undefined)
+    todo(
+      ['registry'],
+      `http.prefix is ${prefix}, and apply serves the registry at /v2/: change the proxy in front of it first`,
+    )
+  if (externalUrl === undefined) return {}
+  if (/^https?:\/\/[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:\d{1,5})?\/?$/i.test(externalUrl)) return { externalUrl }
+  todo(
+    ['registry'],
+    `http.host is ${externalUrl}, which is not https://name[:port]: write 'externalUrl', or the registry will answer with relative URLs`,
+  )
+  return {}
 }
 
 /** 'env:ALICE_PASSWORD' of alice */

@@ -15,15 +15,10 @@ export function registryConfig(
   spec: RegistrySpec,
   isReadOnly = false,
 ): Value {
-  const { certificates, externalUrl, port, mirrorOf, secret, image } = spec
+  const { port, mirrorOf, secret, image } = spec
   const hidden = (key: string, value: Secret): readonly Value[] =>
     image === undefined ? [] : [`${key}: `, { json: value }, '\n']
   const driver = driverOf(storage, spec)
-  const front =
-    certificates === undefined
-      ? // Where somebody else speaks TLS for it, it cannot know the name and scheme that clients use.
-        `host: ${externalUrl}`
-      : `tls: { certificate: ${copyOf(paths.certificate)}, key: ${copyOf(paths.key)} }`
   return joined([
     `# Written by runbook for ${name}. Changes made here are replaced by the next apply.
 version: 0.1
@@ -38,7 +33,7 @@ ${driverLines(driver)}
     readonly: { enabled: ${String(isReadOnly)} }
 http:
   addr: ':${String(port)}'
-  ${front}
+${frontLines(spec)}
 `,
     ...hidden('  secret', secret),
     `  draintimeout: 60s
@@ -80,6 +75,16 @@ function joined(parts: readonly Value[]): Value {
   return all.length > 1 ? { join: all } : first
 }
 
+/**
+ * TLS, and the URL to which an upload is sent on. A relative URL is right by whichever name, port and scheme the client came, also through a
+ * proxy that ends TLS. A member without TLS names the `externalUrl` only if the playbook states it.
+ */
+function frontLines({ certificates, externalUrl, isUrlStated }: RegistrySpec): string {
+  if (certificates === undefined) return isUrlStated ? `  host: ${externalUrl}` : '  relativeurls: true'
+  return `  relativeurls: true
+  tls: { certificate: ${copyOf(paths.certificate)}, key: ${copyOf(paths.key)} }`
+}
+
 function loginLines({ users, tokenServer }: RegistrySpec): string {
   if (users !== undefined) return `auth:\n  htpasswd: { realm: registry, path: ${copyOf(paths.users)} }\n`
   if (tokenServer === undefined) return ''
@@ -92,7 +97,10 @@ function loginLines({ users, tokenServer }: RegistrySpec): string {
 ${rootCertBundle === undefined ? '' : `    rootcertbundle: ${copyOf(paths.tokenCertificates)}\n`}${jwks === undefined ? '' : `    jwks: ${copyOf(paths.tokenKeys)}\n`}`
 }
 
-/** The rest of the configuration, as environment variables that the registry puts into it. A string of JSON is one here. */
+/**
+ * The secrets of the configuration, as an EnvironmentFile. Each is quoted twice: systemd removes the outer quotes, and the registry parses
+ * the rest as YAML, where an unquoted `#abc` is a comment and `null` is no value.
+ */
 export function registrySecrets({ storage }: Pick<Topology, 'storage'>, spec: RegistrySpec): Value {
   const { secret, mirrorOf } = spec
   const driver = driverOf(storage, spec)
@@ -103,7 +111,9 @@ export function registrySecrets({ storage }: Pick<Topology, 'storage'>, spec: Re
       ([key, value]) => [`REGISTRY_STORAGE_${driver.name}_${key}`.toUpperCase(), value] as const,
     ),
   ]
-  return { join: all.flatMap(([key, value]): readonly Value[] => [`${key}=`, { json: value }, '\n']) }
+  return {
+    join: all.flatMap(([key, value]): readonly Value[] => [`${key}=`, { json: { json: value } }, '\n']),
+  }
 }
 
 /** The folder of the host that images are in; undefined: they are in an object store. */

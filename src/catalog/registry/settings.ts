@@ -16,6 +16,10 @@ export type SeenRegistry = {
   /** Of the storage: its parameters that are no secrets. */
   readonly storage: { readonly [name: string]: Json }
   readonly mirrorOf: { readonly url: string; readonly username: string | null } | null
+  /** `http.host`: the URL that clients use. */
+  readonly externalUrl?: string
+  /** `http.prefix`: the path in front of /v2/. */
+  readonly prefix?: string
   /** Absent: it runs as a program. */
   readonly image?: string
   readonly tokenServer?: {
@@ -61,7 +65,7 @@ export const settings: Fact<SeenRegistry> = {
   name: 'registry.settings',
   subject: (_, host) => `the registry's configuration on ${host}`,
   about:
-    'How the registry on a host is set up: null if there is none, or {version, port, uid, tls, users, driver, storage, mirrorOf, image, tokenServer}, without secrets; the last two only if it has them. Used only to write a playbook from what runs.',
+    'How the registry on a host is set up: null if there is none, or {version, port, uid, tls, users, driver, storage, mirrorOf, externalUrl, prefix, image, tokenServer}, without secrets; the last four only if it has them. Used only to write a playbook from what runs.',
   scope: 'host',
   probe: () => ({ argv: ['sh', '-c', LOOK, 'runbook-registry-settings'] }),
   parse({ code, stdout }) {
@@ -75,6 +79,8 @@ export const settings: Fact<SeenRegistry> = {
     const port = Number(/:(\d+)$/.exec(textIn(objectIn(config, 'http'), 'addr'))?.[1] ?? 5000)
     if (version === undefined || driver === undefined) return undefined
     const proxy = objectIn(config, 'proxy')
+    const externalUrl = textIn(objectIn(config, 'http'), 'host')
+    const prefix = textIn(objectIn(config, 'http'), 'prefix')
     const image = seen.get('image')
     const tokens = objectIn(objectIn(config, 'auth'), 'token')
     return {
@@ -91,6 +97,8 @@ export const settings: Fact<SeenRegistry> = {
         textIn(proxy, 'remoteurl') === ''
           ? null
           : { url: textIn(proxy, 'remoteurl'), username: textIn(proxy, 'username') || null },
+      ...(externalUrl !== '' && { externalUrl }),
+      ...(!['', '/'].includes(prefix) && { prefix }),
       ...(image !== undefined && { image }),
       ...(textIn(tokens, 'realm') !== '' && {
         tokenServer: {

@@ -115,7 +115,7 @@ describe.skipIf(missing !== undefined)('real registries over one folder', () => 
   it('lose no push that was acknowledged while garbage is collected, and the garbage goes', async () => {
     const orphan = randomBytes(2000)
     const begun = await members.ask('r1', 'POST', '/v2/orphan/blobs/uploads/')
-    const { pathname, search } = new URL(begun.location)
+    const { pathname, search } = new URL(begun.location, 'https://registry.example.com')
     const digest = digestOf(orphan)
     await members.ask('r2', 'PUT', `${pathname}${search}&digest=${digest}`, { body: orphan })
     const hasOrphan = async () => (await members.ask('r1', 'HEAD', `/v2/orphan/blobs/${digest}`)).status

@@ -188,7 +188,7 @@ export class Members {
     for (const blob of [layer, Buffer.from(config)]) {
       const begun = await this.inTurn('POST', `/v2/${name}/blobs/uploads/`)
       if (begun.status !== 202) return begun.status
-      const { pathname, search } = new URL(begun.location)
+      const { pathname, search } = new URL(begun.location, 'https://registry.example.com')
       const path = `${pathname}${search}&digest=${digestOf(blob)}`
       const ended = await this.inTurn('PUT', path, { body: blob, type: 'application/octet-stream' })
       if (ended.status !== 201) return ended.status
