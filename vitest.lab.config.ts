@@ -20,6 +20,8 @@ const long = isLong
       'test/lab/everyday.lab.test.ts',
       'test/lab/registry.lab.test.ts',
       'test/lab/registryContainer.lab.test.ts',
+      'test/lab/registryChanges*.lab.test.ts',
+      'test/lab/advice*.lab.test.ts',
       'test/lab/migrate.lab.test.ts',
       // The lab by itself. What runs always is built on it.
       'test/lab/hosts.lab.test.ts',

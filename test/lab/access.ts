@@ -8,8 +8,8 @@ import { address, hostDirectory, keyPath, knownHostsPath } from './layout.ts'
 /** The password of the user `adm`, who has sudo by password. It opens nothing but lab hosts. */
 export const admPassword = 'lab-adm-password'
 
-/** root by key; ops by key, in the group docker, no sudo; adm by key or password, sudo by password. */
-export type LabUser = 'root' | 'ops' | 'adm'
+/** root by key; ops by key, in the group docker, no sudo; adm by key or password, sudo by password; deploy by key, sudo without one. */
+export type LabUser = 'root' | 'ops' | 'adm' | 'deploy'
 
 export async function makeKeys(of: Layout): Promise<void> {
   mkdirSync(of.runDirectory, { recursive: true })

@@ -10,14 +10,13 @@ export const archiveSource = 'deb [trusted=yes] file:/srv/archive ./'
 const INDEX = `for file in *.deb; do
   dpkg-deb -f "$file"
   printf 'Filename: ./%s\\nSize: %s\\nSHA256: %s\\n\\n' "$file" "$(stat -c %s "$file")" "$(sha256sum "$file" | cut -d ' ' -f 1)"
-done >Packages
-tar -cf archive.tar *.deb Packages`
+done >Packages`
 
 /** Puts packages into an archive on each host. @param fetch shell lines that leave them in their working folder */
 export async function offerPackages(hosts: readonly LabHost[], fetch: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-archive-'))
   try {
-    await must(['sh', '-c', `set -e\n${fetch}\n${INDEX}`], { cwd: folder })
+    await must(['sh', '-c', `set -e\n${fetch}\n${INDEX}\ntar -cf archive.tar *.deb Packages`], { cwd: folder })
     const archive = readFileSync(join(folder, 'archive.tar'))
     for (const host of hosts) {
       const put = await host.exec('mkdir -p /srv/archive && tar -C /srv/archive -xf -', { input: archive })
@@ -44,4 +43,15 @@ export async function offerFromDebian(
     const put = await host.exec(`echo '${archiveSource}' >/etc/apt/sources.list && apt-get update -q`)
     if (put.code !== 0) throw new Error(`${host.name}: ${put.err}`)
   }
+}
+
+/** Makes a host plain Debian: without the registry and HAProxy, and with its own release's packages of them and of keepalived as apt's source. */
+export async function makePlain(host: LabHost): Promise<void> {
+  await host.must(`set -e
+dpkg --purge docker-registry haproxy
+systemctl unmask docker-registry
+for name in docker-registry haproxy; do ! getent passwd $name || userdel $name; done
+mkdir -p /srv/archive && cd /srv/archive && cp /var/lib/lab/archive/*.deb .
+${INDEX}
+echo '${archiveSource}' >/etc/apt/sources.list && apt-get update -q`)
 }

@@ -5,6 +5,7 @@ import { enter, initOf, insideOf, powerCut, powerOn, pressButton, ready } from '
 import type { HostSpec, Layout } from './layout.ts'
 import { address, hostNamed, keyPath, knownHostsPath } from './layout.ts'
 import { setFreezer } from './process.ts'
+import { fillStorage, freeStorage } from './storage.ts'
 import { cable, heal, lose, partition } from './switch.ts'
 import type { UpOptions } from './up.ts'
 import { lowerLab, raiseLab } from './up.ts'
@@ -15,6 +16,8 @@ export interface LabHost {
   readonly address: string
   /** Over ssh, strictly checked host key, user root by default. */
   exec(line: string, options?: CommandOptions & { readonly user?: LabUser }): Promise<Result>
+  /** Runs a shell line as root, and answers its trimmed output. @throws when it fails */
+  must(line: string, input?: string | Uint8Array): Promise<string>
   /** Into the host's namespaces without ssh: works with the cable out too. */
   enter(argv: readonly string[], options?: CommandOptions): Promise<Result>
   /** Path of the Docker socket on this machine. Changes with every start of the host. */
@@ -47,6 +50,9 @@ export interface Lab {
   host(name: string): LabHost
   partition(left: string, right: string): Promise<void>
   heal(): Promise<void>
+  /** Leaves no free block on the shared storage. */
+  fillStorage(): Promise<void>
+  freeStorage(): Promise<void>
 }
 
 /** Brings a lab up (or takes the one that is up with the same hosts). @throws MachineCannot */
@@ -69,6 +75,8 @@ export function labOf(of: Layout): Lab {
     },
     partition: (left, right) => partition(of, hostNamed(of, left), hostNamed(of, right)),
     heal: () => heal(of),
+    fillStorage: () => fillStorage(of),
+    freeStorage: () => freeStorage(of),
   }
 }
 
@@ -78,6 +86,11 @@ function hostOf(of: Layout, host: HostSpec): LabHost {
     name: host.name,
     address: address(of, host),
     exec: (line, options) => ssh(of, host, line, options),
+    must: async (line, input) => {
+      const { code, out, err } = await ssh(of, host, line, input === undefined ? {} : { input })
+      if (code !== 0) throw new Error(`${host.name}: \`${line}\` ended with ${String(code)}: ${err || out}`)
+      return out.trim()
+    },
     enter: (argv, options) => enter(of, host, argv, options),
     dockerSocket: () => insideOf(of, host, '/run/docker.sock'),
     path: inside => insideOf(of, host, inside),

@@ -12,13 +12,14 @@ import {
   gateway,
   hostDirectory,
   keyPath,
+  openRegistryName,
   portName,
-  storageExport,
-  storageMount,
+  sharedAddress,
+  switchName,
 } from './layout.ts'
-import { switchName } from './layout.ts'
 import type { ProcessId } from './process.ts'
 import { alive, readProcessId, removeGroup, setFreezer, signal } from './process.ts'
+import { diskOf, installStorageClient } from './storage.ts'
 
 const scripts = join(import.meta.dirname, 'host')
 
@@ -86,13 +87,14 @@ export async function makeDisk(
     ['root', '0:0'],
     ['home/ops', ownerOf(root, 'ops')],
     ['home/adm', ownerOf(root, 'adm')],
+    ['home/deploy', ownerOf(root, 'deploy')],
   ] as const) {
     mkdirSync(join(upper, home, '.ssh'), { recursive: true, mode: 0o700 })
     chmodSync(join(upper, home), home === 'root' ? 0o700 : 0o755)
     put(`${home}/.ssh/authorized_keys`, publicKey, 0o600)
     await must(['chown', '-R', owner, join(upper, home)])
   }
-  if (host.storage !== undefined) putStorage(of, host, directory, put)
+  installStorageClient(of, host)
   if (seed !== undefined) {
     await must(['cp', '-al', join(seed, 'overlay2'), join(directory, 'docker', 'overlay2')])
     await must(['cp', '-a', join(seed, 'image'), join(directory, 'docker', 'image')])
@@ -107,6 +109,7 @@ export async function makeDisk(
     SWITCH: switchName(of),
     PORT: portName(of, host),
     ROOT: root,
+    DISK: diskOf(of),
   }
   writeFileSync(
     join(directory, 'boot.env'),
@@ -130,55 +133,7 @@ function hostsFile(of: Layout): string {
     const aliases = host === balancer ? balancerNames : []
     return [address(of, host), host.name, `${host.name}.lab`, ...aliases].join(' ')
   })
-  return `127.0.0.1 localhost\n::1 localhost\n${lines.join('\n')}\n`
-}
-
-/** The shared directory: exported by sshd of the server, mounted by sshfs before Docker starts on the clients. */
-function putStorage(
-  of: Layout,
-  host: HostSpec,
-  directory: string,
-  put: (path: string, text: string) => void,
-): void {
-  const server = of.hosts.find(each => each.storage === 'server')
-  if (host.storage === 'server') {
-    mkdirSync(join(directory, 'srv', 'dtr-storage'), { recursive: true })
-    return
-  }
-  if (server === undefined) return
-  writeFileSync(join(directory, 'upper/root/.ssh/storage'), readFileSync(keyPath(of)), { mode: 0o600 })
-  mkdirSync(join(directory, `upper${storageMount}`), { recursive: true })
-  const options = [
-    ...[
-      'allow_other',
-      'default_permissions',
-      'reconnect',
-      'ServerAliveInterval=5',
-      'ServerAliveCountMax=3',
-      'dir_cache=no',
-    ],
-    ...['attr_timeout=0', 'entry_timeout=0', 'negative_timeout=0', 'IdentityFile=/root/.ssh/storage'],
-    ...['StrictHostKeyChecking=no', 'UserKnownHostsFile=/dev/null', 'ConnectTimeout=5'],
-  ].join(',')
-  put(
-    'etc/systemd/system/lab-storage.service',
-    `[Unit]
-Description=Directory shared between hosts
-Before=docker.service
-[Service]
-Type=forking
-ExecStartPre=/bin/sh -c 'for i in $(seq 60); do nc -z -w 1 ${address(of, server)} 22 && exit 0; sleep 0.5; done; exit 1'
-ExecStart=/usr/bin/sshfs root@${address(of, server)}:${storageExport} ${storageMount} -o ${options}
-ExecStop=/bin/umount -l ${storageMount}
-Restart=on-failure
-RestartSec=2
-[Install]
-WantedBy=multi-user.target
-`,
-  )
-  const wants = join(directory, 'upper/etc/systemd/system/docker.service.d')
-  mkdirSync(wants, { recursive: true })
-  writeFileSync(join(wants, 'storage.conf'), '[Unit]\nAfter=lab-storage.service\nWants=lab-storage.service\n')
+  return `127.0.0.1 localhost\n::1 localhost\n${lines.join('\n')}\n${sharedAddress(of)} ${openRegistryName}\n`
 }
 
 /** Switches a host on. It survives us: a supervisor in a session of its own boots it, and again when it reboots. */

@@ -93,7 +93,7 @@ async function logs(of: Layout, words: readonly string[]): Promise<void> {
 function playbook(of: Layout, [directory]: readonly string[]): void {
   if (directory === undefined) throw new Usage(usage)
   process.stdout.write(`${writePlaybook(labOf(of), directory)}\n`)
-  say(`its administrator's password: export ${passwordVariable}=${adminPassword}`)
+  say(`its administrator's password: export ${passwordVariable}='${adminPassword}'`)
 }
 
 async function eachHost(words: readonly string[], act: (name: string) => unknown): Promise<void> {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 export interface HostSpec {
   readonly name: string
   readonly index: number
-  /** `server` keeps the directory that all `client` hosts see at `storageMount` (over sshfs). */
+  /** `server` is the NFS server. A `client` has its export for DTR at `storageMount`. */
   readonly storage?: 'server' | 'client'
   readonly release: DebianRelease
 }
@@ -29,10 +29,11 @@ export interface Layout {
 
 /** The directory every replica sees, to be given as `--dtr-storage-volume`. */
 export const storageMount = '/mnt/dtr-storage'
-/** What lies behind `storageMount`, on the storage server. */
-export const storageExport = '/srv/dtr-storage'
 /** Names that resolve to the balancer on every host. */
 export const balancerNames = ['dtr.lab', 'ucp.lab']
+
+/** The name of the open registry in its example. It resolves to `sharedAddress` on every host. */
+export const openRegistryName = 'registry.example.com'
 
 export const defaultHosts: readonly string[] = ['m1', 'm2', 'm3', 'd1', 'd2', 'd3', 'w1', 'w2', 'lb1']
 
@@ -53,7 +54,7 @@ export function layout(wanted: readonly string[] = defaultHosts): Layout {
   if (!Number.isInteger(network) || network < 1 || network > 254) {
     throw new Error(`RUNBOOK_LAB_NETWORK: expected 1 to 254, got ${String(network)}`)
   }
-  const server = names.find(name => name.startsWith('lb')) ?? names[0]
+  const server = names.find(name => name === 'nfs') ?? names.find(name => name.startsWith('lb')) ?? names[0]
   return {
     prefix,
     network,
@@ -86,6 +87,8 @@ export const spelled = ({ name, release }: HostSpec): string =>
 
 export const address = (of: Layout, host: HostSpec): string =>
   `10.${String(of.network)}.1.${String(host.index)}`
+/** A free address, for balancers to share. */
+export const sharedAddress = (of: Layout): string => `10.${String(of.network)}.9.9`
 export const machineAddress = (of: Layout): string => `10.${String(of.network)}.0.1`
 export const gateway = (of: Layout): string => `10.${String(of.network)}.0.2`
 export const subnet = (of: Layout): string => `10.${String(of.network)}.0.0/16`

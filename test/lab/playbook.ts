@@ -6,8 +6,8 @@ import { dtrVersion, ucpVersion } from './images.ts'
 import { storageMount } from './layout.ts'
 
 /** Environment variable that the lab's playbook takes the administrator's password from. */
-export const passwordVariable = 'RUNBOOK_LAB_PASSWORD'
-export const adminPassword = 'lab-orca-password'
+export const passwordVariable = 'UCP_ADMIN_PASSWORD'
+export const adminPassword = '#lab "orca" @%{pass}: $x'
 /** Names of the two balanced products; they resolve to the balancer on every host of the lab. */
 export const registryName = 'dtr.lab'
 export const controllerName = 'ucp.lab'

@@ -37,7 +37,7 @@ const packages = [
     'haproxy',
     'nginx-light',
     'libnginx-mod-stream',
-    'sshfs',
+    'bindfs',
   ],
   // No kernel of ours mounts NFS: a server in user space, and clients that speak it without the kernel.
   ...['nfs-common', 'nfs-ganesha-vfs', 'libnfs-utils', 'rpcbind'],

@@ -16,21 +16,34 @@ export function outputOf({ code, out, err }: RunbookEnd): string {
   return out
 }
 
-/**
- * Runs `runbook` as one process in `directory`, where its run folder is then. `killAt`: SIGKILL as soon
- * as its standard error has a match. One that is still at it after `limitMs` is killed too, so that what it said is seen.
- */
+export interface RunOptions {
+  /** Variables beside those of this process. */
+  readonly env?: Readonly<Record<string, string>>
+  /** SIGKILL as soon as standard error has a match. */
+  readonly killAt?: RegExp | undefined
+  /** A run that takes longer is killed, so that its output is seen. */
+  readonly limitMs?: number | undefined
+}
+
+/** Runs `runbook` with the passwords of the Docker Enterprise lab. */
 export function runbook(
   directory: string,
   words: readonly string[],
   killAt?: RegExp,
   sudoPassword = admPassword,
-  limitMs = process.env['RUNBOOK_LAB_LONG'] === '1' ? 1_100_000 : 560_000,
+  limitMs?: number,
 ): Promise<RunbookEnd> {
+  const env = { [passwordVariable]: adminPassword, [sudoVariable]: sudoPassword }
+  return runIn(directory, words, { env, killAt, limitMs })
+}
+
+/** Runs `runbook` as one process without a terminal in `directory`, which gets its run folder. */
+export function runIn(directory: string, words: readonly string[], options: RunOptions): Promise<RunbookEnd> {
+  const { env, killAt, limitMs = process.env['RUNBOOK_LAB_LONG'] === '1' ? 1_100_000 : 560_000 } = options
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [shipped, ...words], {
       cwd: directory,
-      env: { ...process.env, [passwordVariable]: adminPassword, [sudoVariable]: sudoPassword, NO_COLOR: '1' },
+      env: { ...process.env, ...env, NO_COLOR: '1' },
       stdio: ['ignore', 'pipe', 'pipe'],
     })
     let [out, err] = ['', '']

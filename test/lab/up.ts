@@ -7,8 +7,10 @@ import type { Layout } from './layout.ts'
 import { layout, sharedLock, spelled } from './layout.ts'
 import { locked } from './lock.ts'
 import { prepareMachine } from './machine.ts'
+import { renumberEngine } from './olderEngine.ts'
 import { removeGroup } from './process.ts'
 import { removeTree, rootFileSystem } from './root.ts'
+import { lowerStorage, raiseStorage } from './storage.ts'
 import { lowerSwitch, raiseSwitch } from './switch.ts'
 
 export interface UpOptions {
@@ -16,6 +18,8 @@ export interface UpOptions {
   readonly hosts?: readonly string[]
   /** Hosts with no stand-in images: quicker, for tests that need ssh and Docker only. */
   readonly images?: boolean
+  /** The version that the engines of Debian 12 give as theirs. Default: their own. */
+  readonly engine?: string
   readonly say?: (text: string) => void
 }
 
@@ -55,9 +59,13 @@ export async function raiseLab(options: UpOptions = {}): Promise<Layout> {
         if (!roots.has(release)) roots.set(release, await rootFileSystem(of, release, say))
       await raiseSwitch(of)
       await makeKeys(of)
+      await raiseStorage(of)
       return { root, roots, seed: options.images === false ? undefined : await imageSeed(of, root, say) }
     })
     await Promise.all(of.hosts.map(host => makeDisk(of, host, roots.get(host.release) ?? root, seed)))
+    for (const host of of.hosts)
+      if (options.engine !== undefined && host.release === 'bookworm')
+        renumberEngine(of, host, root, options.engine)
     writeKnownHosts(of)
     writeFileSync(statePath(of), JSON.stringify({ hosts: of.hosts.map(spelled) }))
     say(`switching on ${names(of)}`)
@@ -74,6 +82,7 @@ export async function lowerLab(): Promise<void> {
     await Promise.all(of.hosts.filter(host => initOf(of, host) !== undefined).map(host => powerCut(of, host)))
     await removeGroup(of.prefix)
     await lowerSwitch(of)
+    await lowerStorage(of)
     await removeTree(of.runDirectory)
   })
 }

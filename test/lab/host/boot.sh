@@ -35,6 +35,8 @@ mount -t overlay overlay -o "lowerdir=$ROOT,upperdir=$dir/upper,workdir=$dir/wor
 mount --bind "$dir/docker" "$new/var/lib/docker"
 mount --bind "$dir/containerd" "$new/var/lib/containerd"
 mount --bind "$dir/srv" "$new/srv"
+mkdir -p "$new/var/lib/lab/server,disk"
+mount --bind "$DISK" "$new/var/lib/lab/server,disk"
 
 mount -t proc proc "$new/proc"
 mount --bind "$new/proc/sys" "$new/proc/sys"

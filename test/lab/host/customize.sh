@@ -3,6 +3,13 @@
 set -eu
 root=$1
 
+# Hosts reach no mirror. The packages that the examples install stay in an archive, in the versions of this release.
+archive=$root/var/lib/lab/archive
+mkdir -p "$archive/partial"
+APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get install -q -y --download-only --reinstall --no-install-recommends \
+  -o Dir::State::status="$root/var/lib/dpkg/status" -o Dir::Cache::archives="$archive" docker-registry haproxy keepalived
+rm -r "$archive/partial" "$archive/lock"
+
 rm -f "$root"/etc/ssh/ssh_host_* "$root/etc/docker/key.json" "$root/etc/resolv.conf" "$root/etc/apt/sources.list"
 rm -rf "$root"/etc/apt/sources.list.d/* "$root"/var/lib/apt/lists/* "$root"/usr/share/doc/* "$root"/usr/share/man/*
 : > "$root/etc/machine-id"
@@ -22,6 +29,8 @@ done
 
 chroot "$root" useradd --create-home --shell /bin/bash --groups docker ops
 chroot "$root" useradd --create-home --shell /bin/bash --gid adm --groups sudo adm
+chroot "$root" useradd --create-home --shell /bin/bash deploy
+printf 'deploy ALL=(ALL) NOPASSWD: ALL\n' > "$root/etc/sudoers.d/deploy"
 # Debian's own digest of a password takes a tenth of a second of processor time at each sudo.
 printf 'adm:lab-adm-password\n' | chroot "$root" chpasswd --crypt-method SHA256 --sha-rounds 1000
 printf 'UseDNS no\n' > "$root/etc/ssh/sshd_config.d/lab.conf"
@@ -31,4 +40,3 @@ mkdir -p "$root/etc/systemd/system/docker.service.d"
 printf '[Service]\nEnvironment=DOCKER_SERVICE_PREFER_OFFLINE_IMAGE=1\n' \
   > "$root/etc/systemd/system/docker.service.d/lab.conf"
 printf '{ "max-concurrent-downloads": 2, "storage-driver": "overlay2" }\n' > "$root/etc/docker/daemon.json"
-sed -i 's/^#\?user_allow_other/user_allow_other/' "$root/etc/fuse.conf" 2>/dev/null || true

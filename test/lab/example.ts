@@ -1,0 +1,45 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type Document, parseDocument } from 'yaml'
+import type { Playbook } from '../../src/playbook/schema.gen.ts'
+
+export const examplesFolder = join(import.meta.dirname, '../../playbooks')
+
+/** All that a user puts into an example. Certificates and secrets are files and variables beside it. */
+export interface OwnValues {
+  /** The address of a host of the example. */
+  readonly addressOf: (host: string) => string
+  readonly sharedAddress: string
+  readonly storageServer: string
+  /** The folder that replicas of DTR see the export in: their engines cannot mount NFS here. */
+  readonly storageFolder: string
+  readonly names: { readonly ucp: string; readonly dtr: string }
+  /** Keys of `ssh`. */
+  readonly login: Readonly<Record<string, unknown>>
+}
+
+/** @param example a path in `playbooks/` */
+export const readExample = (example: string): Document =>
+  parseDocument(readFileSync(join(examplesFolder, example), 'utf8'))
+
+export const valuesOf = (document: Document): Playbook => document.toJS() as Playbook
+
+/** The example as it ships, with the user's own values in it. */
+export function fillExample(example: string, own: OwnValues): Document {
+  const document = readExample(example)
+  const { hosts, storage, dtr } = valuesOf(document)
+  const replace = (path: readonly string[], value: string): void => {
+    if (document.hasIn(path)) document.setIn(path, value)
+  }
+  for (const host of Object.keys(hosts)) replace(['hosts', host, 'address'], own.addressOf(host))
+  for (const [key, value] of Object.entries(own.login)) document.setIn(['ssh', key], value)
+  replace(['loadBalancer', 'address'], own.sharedAddress)
+  replace(['vars', 'address'], `${own.sharedAddress}/16`)
+  replace(['loadBalancer', 'ucp', 'name'], own.names.ucp)
+  replace(['loadBalancer', 'dtr', 'name'], own.names.dtr)
+  replace(['dtr', 'externalUrl'], `https://${own.names.dtr}`)
+  if (storage?.kind !== 'nfs') return document
+  if (dtr) document.set('storage', document.createNode({ kind: 'path', path: own.storageFolder }))
+  else replace(['storage', 'url'], storage.url.replace(/\/\/[^/]+/, `//${own.storageServer}`))
+  return document
+}

@@ -1,0 +1,152 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { sleep } from './command.ts'
+import { openRegistryName, sharedAddress } from './layout.ts'
+import { type Access, pullImage, pushImage } from './registryRequests.ts'
+import type { Site } from './shipped.ts'
+
+/** Pushes or pulls of one phase. Each has a single try. */
+export interface Tally {
+  readonly tried: number
+  readonly failed: number
+  /** The longest time from a failure to the next success, or to the end of the phase. */
+  readonly longestGapSeconds: number
+  /** The number of failures by their reason. */
+  readonly reasons: Readonly<Record<string, number>>
+}
+
+export interface Phase {
+  readonly name: string
+  readonly seconds: number
+  readonly pushes: Tally
+  readonly pulls: Tally
+}
+
+interface Attempt {
+  readonly isPush: boolean
+  readonly beganMs: number
+  readonly failure?: string
+}
+
+const everyMs = 50
+/** Every fifth attempt is a push. */
+const pushEvery = 5
+/** A turn is left out while so many attempts are open, so that a registry that comes back is not overrun. */
+const mostOpen = 40
+/** A phase goes on for so long after its work, to see the state that the work left. */
+const afterwardsMs = 2000
+
+/** A client on this machine, outside the cluster, that pushes and pulls 20 times a second through the balancers' address. */
+export class RegistryClient {
+  /** Assign to its members at any time: the next request uses them. */
+  readonly access: Access
+  /** The digests of all pushes that the registry acknowledged. */
+  readonly acknowledged: string[] = []
+  readonly phases: Phase[] = []
+
+  /** Logs in as alice, and trusts the authority that the site has now. */
+  constructor(site: Site) {
+    this.access = {
+      ...{ scheme: 'https', name: openRegistryName, address: sharedAddress(site.lab.layout), port: 443 },
+      ca: readFileSync(join(site.directory, 'files/registry-ca.pem'), 'utf8'),
+      user: 'alice',
+      password: site.env.ALICE_PASSWORD,
+    }
+  }
+
+  /** Pushes and pulls while `work` runs. The phase is recorded also when `work` throws. */
+  async during(name: string, work: () => Promise<unknown>): Promise<Phase> {
+    const beganMs = Date.now()
+    const attempts: Promise<Attempt>[] = []
+    let open = 0
+    const timer = setInterval(() => {
+      if (open >= mostOpen) return
+      open++
+      attempts.push(this.attempt(attempts.length).finally(() => open--))
+    }, everyMs)
+    let phase: Phase
+    try {
+      await work()
+      await sleep(afterwardsMs)
+    } finally {
+      clearInterval(timer)
+      const endMs = Date.now()
+      const ended = await Promise.all(attempts)
+      const of = (isPush: boolean): Tally =>
+        tally(
+          ended.filter(attempt => attempt.isPush === isPush),
+          endMs,
+        )
+      phase = { name, seconds: (endMs - beganMs) / 1000, pushes: of(true), pulls: of(false) }
+      this.phases.push(phase)
+    }
+    return phase
+  }
+
+  /** Pulls every image by its digest, and answers those that do not come in two tries. */
+  async findLost(digests: readonly string[] = this.acknowledged): Promise<readonly string[]> {
+    const waiting = [...digests]
+    const lost: string[] = []
+    const pullAll = async (): Promise<void> => {
+      for (let digest = waiting.pop(); digest !== undefined; digest = waiting.pop()) {
+        const pull = pullImage.bind(undefined, this.access, digest)
+        await pull()
+          .catch(pull)
+          .catch((error: unknown) => lost.push(`${digest}: ${String(error)}`))
+      }
+    }
+    await Promise.all(Array.from({ length: 6 }, pullAll))
+    return lost
+  }
+
+  /** All phases as a table in Markdown. */
+  table(): string {
+    const rows = this.phases.map(({ name, seconds, pushes, pulls }) => {
+      const reasons = Object.entries({ ...pushes.reasons, ...pulls.reasons }).map(
+        ([reason, count]) => `${String(count)} × ${reason}`,
+      )
+      return [name, seconds.toFixed(0), ...cells(pushes), ...cells(pulls), reasons.join('; ')]
+    })
+    const head = ['phase', 's', 'pushes failed', 'longest gap', 'pulls failed', 'longest gap', 'reasons']
+    return [head, head.map(() => '---'), ...rows].map(row => `| ${row.join(' | ')} |`).join('\n')
+  }
+
+  private async attempt(turn: number): Promise<Attempt> {
+    const { acknowledged, access } = this
+    // Every other pull wants the newest image, which a member may still remember as missing.
+    const wanted = acknowledged.at(turn % 2 === 0 ? -1 : Math.floor(Math.random() * acknowledged.length))
+    const isPush = wanted === undefined || turn % pushEvery === 0
+    const beganMs = Date.now()
+    try {
+      if (isPush) acknowledged.push(await pushImage(access))
+      else await pullImage(access, wanted)
+      return { isPush, beganMs }
+    } catch (error) {
+      const failure = `${isPush ? 'push' : 'pull'}, ${(error as Error).message.split('\n')[0] ?? ''}`
+      return { isPush, beganMs, failure }
+    }
+  }
+}
+
+const cells = ({ failed, tried, longestGapSeconds }: Tally): readonly string[] => [
+  `${String(failed)} of ${String(tried)}`,
+  `${longestGapSeconds.toFixed(1)} s`,
+]
+
+/** @param attempts in the order in which they began */
+function tally(attempts: readonly Attempt[], endMs: number): Tally {
+  const reasons: Record<string, number> = {}
+  let longestMs = 0
+  let failingSinceMs: number | undefined
+  for (const { beganMs, failure } of attempts) {
+    longestMs = Math.max(longestMs, beganMs - (failingSinceMs ?? beganMs))
+    failingSinceMs = failure === undefined ? undefined : (failingSinceMs ?? beganMs)
+    if (failure !== undefined) reasons[failure] = (reasons[failure] ?? 0) + 1
+  }
+  return {
+    tried: attempts.length,
+    failed: attempts.filter(({ failure }) => failure !== undefined).length,
+    longestGapSeconds: Math.max(longestMs, endMs - (failingSinceMs ?? endMs)) / 1000,
+    reasons,
+  }
+}

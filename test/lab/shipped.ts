@@ -1,0 +1,149 @@
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, dirname, join } from 'node:path'
+import { type Document, parseDocument } from 'yaml'
+import { makePlain } from './archive.ts'
+import { giveEarlierLives } from './earlierLife.ts'
+import { examplesFolder, fillExample, readExample, valuesOf } from './example.ts'
+import { type Lab, labDown, labUp } from './harness.ts'
+import { sharedAddress, storageMount } from './layout.ts'
+import { controllerName, registryName, sudoVariable } from './playbook.ts'
+import { outputOf, type RunbookEnd, runIn, type RunOptions } from './run.ts'
+import { exampleSecrets, issueCertificates } from './secrets.ts'
+
+/** An operator's copy of `playbooks/`, with one example filled in for a lab. */
+export interface Site {
+  readonly lab: Lab
+  /** The playbook's folder, in which `runbook` is run. */
+  readonly directory: string
+  /** The playbook's name in that folder. */
+  readonly file: string
+  /** The secrets that `runbook` is started with. Assign to change one. */
+  readonly env: Record<string, string> & typeof exampleSecrets
+  /** Edits the playbook. @param path keys joined by dots, as `registry.port` */
+  set(path: string, value: unknown): void
+  remove(path: string): void
+  /** Adds a host of the lab to `hosts`. */
+  addHost(name: string, more?: object): void
+  run(words: readonly string[], options?: RunOptions): Promise<RunbookEnd>
+  /** Runs `runbook` and answers its standard output. @throws when it ends with another code than 0 */
+  done(...words: string[]): Promise<string>
+  /** Deletes the copy. */
+  discard(): void
+}
+
+export interface PlaceOptions {
+  /** The lab's name of a host, where the example has another. */
+  readonly hosts?: Readonly<Record<string, string>>
+  /** Hosts of the example that the lab lacks. They are taken out of `hosts`; the test takes them out of their roles. */
+  readonly without?: readonly string[]
+  /** Logs in as `adm`, who becomes root by a password. Default: the example's user. */
+  readonly sudoByPassword?: boolean
+}
+
+/** Copies the examples, and fills one in for a lab that is up. @param example a path in `playbooks/` */
+export async function placeExample(lab: Lab, example: string, options: PlaceOptions = {}): Promise<Site> {
+  const { hosts = {}, without = [] } = options
+  const copy = mkdtempSync(join(tmpdir(), 'runbook-lab-'))
+  cpSync(examplesFolder, copy, { recursive: true })
+  const path = join(copy, example)
+  const server = lab.layout.hosts.find(host => host.storage === 'server')?.name ?? ''
+  const filled = fillExample(example, {
+    addressOf: host => (without.includes(host) ? '' : lab.host(hosts[host] ?? host).address),
+    sharedAddress: sharedAddress(lab.layout),
+    storageServer: lab.host(server).address,
+    storageFolder: storageMount,
+    names: { ucp: controllerName, dtr: registryName },
+    login: {
+      identityFile: lab.keyPath,
+      knownHosts: [lab.knownHostsPath],
+      ...(options.sudoByPassword && { user: 'adm', sudo: 'password', sudoPassword: `env:${sudoVariable}` }),
+    },
+  })
+  for (const host of without) filled.deleteIn(['hosts', host])
+  writeFileSync(path, String(filled))
+  if (filled.has('registry')) await issueCertificates(join(copy, 'files'))
+
+  const edit = (change: (document: Document) => void): void => {
+    const document = parseDocument(readFileSync(path, 'utf8'))
+    change(document)
+    writeFileSync(path, String(document))
+  }
+  const site: Site = {
+    lab,
+    directory: dirname(path),
+    file: basename(path),
+    env: { ...exampleSecrets },
+    set: (keys, value) => {
+      edit(document => {
+        document.setIn(keys.split('.'), document.createNode(value))
+      })
+    },
+    remove: keys => {
+      edit(document => {
+        if (!document.deleteIn(keys.split('.'))) throw new Error(`${example} has no ${keys}`)
+      })
+    },
+    addHost: (name, more) => {
+      site.set(`hosts.${name}`, { address: lab.host(name).address, ...more })
+    },
+    run: (words, more) => runIn(site.directory, words, { ...more, env: { ...site.env, ...more?.env } }),
+    done: async (...words) => outputOf(await site.run(words)),
+    discard: () => {
+      rmSync(copy, { recursive: true, force: true })
+    },
+  }
+  return site
+}
+
+export interface HostOptions {
+  /** More hosts than the example has, NAME or NAME@trixie: spare machines, a client. */
+  readonly spare?: readonly string[]
+  readonly without?: readonly string[]
+  /** Only Debian 12, and no host of its own for the NFS server. */
+  readonly quick?: boolean
+}
+
+/** Hosts that run Debian 13. Its engine is 26.1, so no host of a swarm is among them. */
+const onDebian13: Readonly<Record<string, readonly string[]>> = {
+  'registry-ha.yml': ['r3', 'lb2'],
+  'dtr-ha.yml': ['lb1'],
+}
+
+/**
+ * Throws away the lab that is up, with its storage, and raises new hosts for an example. Addresses and the paths of keys are the same each
+ * time, so a `Site` goes on working.
+ */
+export async function raiseHosts(example: string, options: HostOptions = {}): Promise<Lab> {
+  const { spare = [], without = [], quick = false } = options
+  const { hosts, storage, docker, ucp, registry } = valuesOf(readExample(example))
+  const names = Object.keys(hosts).filter(name => !without.includes(name))
+  const enterpriseEngine = /docker-ee=\d+:([\d.]+)/.exec(docker?.install?.packages.join() ?? '')?.[1]
+  await labDown()
+  const lab = await labUp({
+    hosts: [
+      ...names.map(name => (!quick && onDebian13[example]?.includes(name) ? `${name}@trixie` : name)),
+      ...spare,
+      ...(storage?.kind === 'nfs' && !quick ? ['nfs'] : []),
+    ],
+    images: ucp !== undefined,
+    ...(enterpriseEngine !== undefined && { engine: enterpriseEngine }),
+  })
+  if (registry) {
+    const machines = lab.hosts.filter(host => host.name !== 'nfs')
+    await Promise.all(machines.map(makePlain))
+  }
+  const used = registry ? names.slice(0, -1) : names.slice(-3)
+  await giveEarlierLives(used.map(name => lab.host(name)))
+  if (storage?.kind === 'nfs' && storage.options !== undefined)
+    for (const { name } of lab.layout.hosts.filter(host => host.storage === 'client'))
+      await lab
+        .host(name)
+        .must('cat >/var/lib/lab/mount-options && systemctl restart lab-storage', `OPTIONS=${storage.options}\n`)
+  return lab
+}
+
+/** New hosts for an example, and the example filled in for them. End with `labDown()` and `site.discard()`. */
+export async function raiseExample(example: string, options: HostOptions & PlaceOptions = {}): Promise<Site> {
+  return placeExample(await raiseHosts(example, options), example, options)
+}
