@@ -16,7 +16,9 @@ done >Packages`
 export async function offerPackages(hosts: readonly LabHost[], fetch: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-archive-'))
   try {
-    await must(['sh', '-c', `set -e\n${fetch}\n${INDEX}\ntar -cf archive.tar *.deb Packages`], { cwd: folder })
+    await must(['sh', '-c', `set -e\n${fetch}\n${INDEX}\ntar -cf archive.tar *.deb Packages`], {
+      cwd: folder,
+    })
     const archive = readFileSync(join(folder, 'archive.tar'))
     for (const host of hosts) {
       const put = await host.exec('mkdir -p /srv/archive && tar -C /srv/archive -xf -', { input: archive })

@@ -9,7 +9,7 @@ import type { Site } from './shipped.ts'
 export interface Tally {
   readonly tried: number
   readonly failed: number
-  /** The longest time from a failure to the next success, or to the end of the phase. */
+  /** The longest time without a success, be it for failures or for requests that hang. */
   readonly longestGapSeconds: number
   /** The number of failures by their reason. */
   readonly reasons: Readonly<Record<string, number>>
@@ -24,7 +24,7 @@ export interface Phase {
 
 interface Attempt {
   readonly isPush: boolean
-  readonly beganMs: number
+  readonly endedMs: number
   readonly failure?: string
 }
 
@@ -58,11 +58,14 @@ export class RegistryClient {
   async during(name: string, work: () => Promise<unknown>): Promise<Phase> {
     const beganMs = Date.now()
     const attempts: Promise<Attempt>[] = []
-    let open = 0
+    let [open, turns] = [0, 0]
     const timer = setInterval(() => {
-      if (open >= mostOpen) return
-      open++
-      attempts.push(this.attempt(attempts.length).finally(() => open--))
+      // A timer that fires late makes up for the turns that it missed.
+      for (; turns < (Date.now() - beganMs) / everyMs; turns++) {
+        if (open >= mostOpen) continue
+        open++
+        attempts.push(this.attempt(attempts.length).finally(() => open--))
+      }
     }, everyMs)
     let phase: Phase
     try {
@@ -75,6 +78,7 @@ export class RegistryClient {
       const of = (isPush: boolean): Tally =>
         tally(
           ended.filter(attempt => attempt.isPush === isPush),
+          beganMs,
           endMs,
         )
       phase = { name, seconds: (endMs - beganMs) / 1000, pushes: of(true), pulls: of(false) }
@@ -116,14 +120,13 @@ export class RegistryClient {
     // Every other pull wants the newest image, which a member may still remember as missing.
     const wanted = acknowledged.at(turn % 2 === 0 ? -1 : Math.floor(Math.random() * acknowledged.length))
     const isPush = wanted === undefined || turn % pushEvery === 0
-    const beganMs = Date.now()
     try {
       if (isPush) acknowledged.push(await pushImage(access))
       else await pullImage(access, wanted)
-      return { isPush, beganMs }
+      return { isPush, endedMs: Date.now() }
     } catch (error) {
       const failure = `${isPush ? 'push' : 'pull'}, ${(error as Error).message.split('\n')[0] ?? ''}`
-      return { isPush, beganMs, failure }
+      return { isPush, endedMs: Date.now(), failure }
     }
   }
 }
@@ -133,20 +136,17 @@ const cells = ({ failed, tried, longestGapSeconds }: Tally): readonly string[] =
   `${longestGapSeconds.toFixed(1)} s`,
 ]
 
-/** @param attempts in the order in which they began */
-function tally(attempts: readonly Attempt[], endMs: number): Tally {
+function tally(attempts: readonly Attempt[], beganMs: number, endMs: number): Tally {
   const reasons: Record<string, number> = {}
-  let longestMs = 0
-  let failingSinceMs: number | undefined
-  for (const { beganMs, failure } of attempts) {
-    longestMs = Math.max(longestMs, beganMs - (failingSinceMs ?? beganMs))
-    failingSinceMs = failure === undefined ? undefined : (failingSinceMs ?? beganMs)
+  for (const { failure } of attempts)
     if (failure !== undefined) reasons[failure] = (reasons[failure] ?? 0) + 1
-  }
+  const good = attempts.filter(({ failure }) => failure === undefined)
+  const times = [beganMs, ...good.map(({ endedMs }) => endedMs), endMs].sort((left, right) => left - right)
+  const gaps = times.map((time, at) => time - (times[at - 1] ?? time))
   return {
     tried: attempts.length,
-    failed: attempts.filter(({ failure }) => failure !== undefined).length,
-    longestGapSeconds: Math.max(longestMs, endMs - (failingSinceMs ?? endMs)) / 1000,
+    failed: attempts.length - good.length,
+    longestGapSeconds: gaps.reduce((longest, gap) => Math.max(longest, gap)) / 1000,
     reasons,
   }
 }

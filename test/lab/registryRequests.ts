@@ -27,7 +27,13 @@ interface Answer {
 const digestOf = (data: Buffer): string => `sha256:${createHash('sha256').update(data).digest('hex')}`
 
 /** One request on a connection of its own, so that a balancer may give each to another member. @throws unless the status is `expected` */
-function ask(access: Access, method: string, place: string, expected: number, body?: Buffer): Promise<Answer> {
+function ask(
+  access: Access,
+  method: string,
+  place: string,
+  expected: number,
+  body?: Buffer,
+): Promise<Answer> {
   const { scheme, name, address, port, ca, user, password } = access
   const url = new URL(place, `${scheme}://${name}:${String(port)}`)
   if (url.hostname !== name) return Promise.reject(new Error(`${method}: sent to ${url.origin}`))
@@ -54,7 +60,8 @@ function ask(access: Access, method: string, place: string, expected: number, bo
       response.on('end', () => {
         const received = Buffer.concat(chunks)
         const code = /"code":"(\w+)"/.exec(received.toString())?.[1] ?? ''
-        if (response.statusCode === expected) resolve({ location: response.headers.location ?? '', body: received })
+        if (response.statusCode === expected)
+          resolve({ location: response.headers.location ?? '', body: received })
         else fail(new Error(`${String(response.statusCode)} ${code}`.trim()))
       })
     })

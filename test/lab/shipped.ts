@@ -139,7 +139,10 @@ export async function raiseHosts(example: string, options: HostOptions = {}): Pr
     for (const { name } of lab.layout.hosts.filter(host => host.storage === 'client'))
       await lab
         .host(name)
-        .must('cat >/var/lib/lab/mount-options && systemctl restart lab-storage', `OPTIONS=${storage.options}\n`)
+        .must(
+          'cat >/var/lib/lab/mount-options && systemctl restart lab-storage',
+          `OPTIONS=${storage.options}\n`,
+        )
   return lab
 }
 
