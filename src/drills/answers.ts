@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { localUser } from '../hosts/login/localUser.ts'
 import type { AnswerType, Drill, Phase } from '../plan/drill.ts'
+import { decodeText } from '../plan/encoding.ts'
 import type { Json } from '../plan/step.ts'
 import { visible, visibleLine } from '../plan/visible.ts'
 import { parseForeign } from '../playbook/yaml.ts'
@@ -20,7 +21,7 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
     new Quit('invalid', `${file}: ${what}`, 'as in `declare: { by: alice, answer: true, after: 5m }`')
   let text: string
   try {
-    text = readFileSync(resolve(io.cwd, file), 'utf8')
+    text = decodeText(readFileSync(resolve(io.cwd, file)))
   } catch (error) {
     throw wrong((error as Error).message)
   }

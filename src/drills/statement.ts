@@ -1,6 +1,7 @@
 import { createHash, createPrivateKey, createPublicKey, type KeyObject, sign } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { recordsOf } from '../plan/drill.ts'
+import { toUtf8 } from '../plan/encoding.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { DrillReport } from './report/report.ts'
 
@@ -67,7 +68,7 @@ export function envelopeOf(statement: object, keyFile: string): string {
 
 function keyIn(file: string): KeyObject {
   try {
-    return createPrivateKey(readFileSync(file))
+    return createPrivateKey(toUtf8(readFileSync(file)))
   } catch (error) {
     throw new Quit(
       'usage',

@@ -1,4 +1,6 @@
+import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
+import { toUtf8 } from '../plan/encoding.ts'
 import type { finder } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Path } from './placed.ts'
@@ -58,11 +60,13 @@ export function pinFile(
       ],
     }
   }
-  const text = Buffer.from(content).toString('latin1')
+  // A step copies a UTF-8 file byte for byte, with its byte order mark.
+  const bytes = kind === 'text' && isUtf8(content) ? Buffer.from(content) : toUtf8(content)
+  const text = bytes.toString('latin1')
   const signed = kind === 'license' ? signedPart(text) : undefined
   const pinned = {
     file,
-    sha256: createHash('sha256').update(content).digest('hex'),
+    sha256: createHash('sha256').update(bytes).digest('hex'),
     ...(signed !== undefined && { signed }),
   }
   return { pinned, findings: misfit(text, file, kind, path, find) }

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import {
   closeSync,
@@ -13,6 +14,7 @@ import {
 } from 'node:fs'
 import { dirname, isAbsolute, join, sep } from 'node:path'
 import { digest } from '../plan/canonical.ts'
+import { toUtf8, utf16OrderOf } from '../plan/encoding.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Digest } from '../plan/step.ts'
 import { type Diagnostic, diagnosticAt, diagnosticOfFile, hasErrors, sorted } from './diagnostic.ts'
@@ -239,26 +241,17 @@ export function readText(
       help: 'name a file that you may read',
     }
   }
-  if (content.includes(0) && !isMarkedUtf16(content))
-    return {
-      code: 'RB0104',
-      message: `'${path}' is no text in UTF-8: it holds bytes of value 0, as UTF-16 does`,
-      help: 'save it as UTF-8',
-    }
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(content)
-  } catch {
-    const line = new TextDecoder('utf-8').decode(content).split('\uFFFD')[0]?.split('\n').length ?? 1
-    return {
-      code: 'RB0104',
-      message: `'${path}' is not UTF-8${isMarkedUtf16(content) ? ' but UTF-16' : `: the first wrong byte is on line ${line}`}`,
-      help: 'save it as UTF-8',
-    }
-  }
+  const bytes = toUtf8(content)
+  if (isUtf8(bytes) && !bytes.includes(0)) return bytes.toString()
+  return { code: 'RB0104', message: `'${path}' ${describeEncodingError(bytes)}`, help: 'save it as UTF-8' }
 }
 
-const isMarkedUtf16 = (content: Uint8Array): boolean =>
-  (content[0] === 0xff && content[1] === 0xfe) || (content[0] === 0xfe && content[1] === 0xff)
+function describeEncodingError(bytes: Buffer): string {
+  if (utf16OrderOf(bytes) !== undefined) return 'begins as UTF-16, but is cut off or damaged'
+  if (bytes.includes(0))
+    return 'is no text in UTF-8: it holds bytes of value 0, as UTF-16 does without a byte order mark'
+  return `is not UTF-8: the first wrong byte is on line ${bytes.toString().split('\uFFFD')[0]?.split('\n').length ?? 1}`
+}
 
 function bytesOf(
   path: string,

@@ -1,3 +1,4 @@
+import { decodeText } from '../plan/encoding.ts'
 import type { StoreAddress } from '../plan/step.ts'
 import type { ReadLocal } from './localFile.ts'
 import type { BundledArchive, BundledFile, BundledPackage, BundleSpec } from './topology.ts'
@@ -23,7 +24,7 @@ export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddr
   const content = read(name)
   if (typeof content === 'string')
     return { ...nothing, unusable: `${name} ${content === 'missing' ? 'is not there' : 'cannot be read'}` }
-  const list = listIn(new TextDecoder().decode(content))
+  const list = listIn(decodeText(content))
   if (list === undefined) return { ...nothing, unusable: `${name} is no list of \`runbook bundle\`` }
   const seen = <One extends BundledFile>(one: One): One => {
     const file = `${folder.replace(/\/+$/, '')}/${one.file}`

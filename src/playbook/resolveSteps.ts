@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { toUtf8 } from '../plan/encoding.ts'
 import type { finder } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { HostName } from '../plan/step.ts'
@@ -42,7 +43,7 @@ export function resolveSteps(
     const content = read(file)
     if (typeof content === 'string') return { pinned, text: '' }
     try {
-      return { pinned, text: new TextDecoder('utf-8', { fatal: true }).decode(content) }
+      return { pinned, text: new TextDecoder('utf-8', { fatal: true }).decode(toUtf8(content)) }
     } catch {
       findings.push(
         find(

@@ -1,4 +1,5 @@
 import { dirname, join } from 'node:path'
+import { decodeText } from '../plan/encoding.ts'
 import type { finder } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import { type Diagnostic, diagnosticAt } from './diagnostic.ts'
@@ -66,7 +67,7 @@ export class Sources {
   #parse(name: string): Source | undefined {
     const content = this.#read(name)
     if (typeof content === 'string') return undefined
-    const source = Buffer.from(content).toString()
+    const source = decodeText(content)
     const at = { file: join(dirname(this.#playbook), name), source, lines: linesOf(source) }
     const { root, problems } = parseYaml(source)
     // A file without values is one with none.

@@ -27,7 +27,7 @@ export const textPages: readonly RulePage[] = [
     code: 'RB0104',
     severity: 'error',
     title: 'The playbook is not UTF-8',
-    why: 'In another encoding, names and paths could be misread.',
+    why: 'runbook reads UTF-8, and UTF-16 with a byte order mark. In another encoding, names and paths could be misread.',
     fix: 'Save it as UTF-8, for example with `iconv -t utf-8`.',
   },
   {

@@ -53,12 +53,10 @@ it('refuses what is no file of Launchpad, and a name that is taken', async () =>
   })
   await expect(run({ out: 'v1.5-nfs.yaml', force: false })).rejects.toMatchObject({ exit: 'usage' })
   await expect(run({ file: 'none.yaml' })).rejects.toMatchObject({ exit: 'usage' })
-  writeFileSync(
-    join(folder, 'windows.yaml'),
-    '\uFEFFapiVersion: launchpad.mirantis.com/mke/v1.6\n',
-    'utf16le',
-  )
-  await expect(run({ file: 'windows.yaml' })).rejects.toThrow(/is not UTF-8 but UTF-16/)
+  const inventory = readFileSync(join(folder, 'v1.6-minimal.yaml'), 'utf8')
+  writeFileSync(join(folder, 'windows.yaml'), `\uFEFF${inventory.replaceAll('\n', '\r\n')}`, 'utf16le')
+  const fromWindows = await run({ file: 'windows.yaml' })
+  expect(fromWindows.out.replaceAll('windows.yaml', 'v1.6-minimal.yaml')).toBe((await run({})).out)
 })
 
 it('makes a drill of an experiment of Chaos Toolkit that can be planned as it is, and copies no secret', async () => {

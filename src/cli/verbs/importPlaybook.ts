@@ -4,6 +4,7 @@ import { importInventory } from '../../catalog/import/ansible/playbook.ts'
 import { importPlays, type ImportedPlays, type Surroundings } from '../../catalog/import/ansible/plays.ts'
 import type { Beside, Found } from '../../catalog/import/ansible/task.ts'
 import type { Broken } from '../../catalog/import/leaves.ts'
+import { decodeText } from '../../plan/encoding.ts'
 import { readText } from '../../playbook/read.ts'
 import { clean } from '../../views/clean.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
@@ -49,13 +50,13 @@ export function playbookOf(text: string, given: Given, io: Io): ImportedPlays | 
 }
 
 function isOther(path: string, text: string): boolean {
-  return existsSync(path) && readFileSync(path, 'utf8') !== text
+  return existsSync(path) && decodeText(readFileSync(path)) !== text
 }
 
 /** The inventory that `ansible.cfg` beside the playbook names, unless it is a program or a folder. */
 function usualInventory(folder: string, io: Io): string | undefined {
   const settings = join(folder, 'ansible.cfg')
-  const text = existsSync(settings) ? readFileSync(settings, 'utf8') : ''
+  const text = existsSync(settings) ? decodeText(readFileSync(settings)) : ''
   const [, name] = /^[ \t]*inventory[ \t]*=[ \t]*([^\s,]+)[ \t]*$/m.exec(text) ?? []
   const path = name === undefined ? undefined : resolve(folder, name)
   if (path === undefined || !existsSync(path)) return undefined

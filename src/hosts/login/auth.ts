@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { access, readFile } from 'node:fs/promises'
 import type ssh2 from 'ssh2'
+import { decodeText } from '../../plan/encoding.ts'
 import type { Host } from '../../plan/step.ts'
 import type { Handler, OwnKey } from './pipelined.ts'
 import type { SshOptions } from './options.ts'
@@ -151,7 +152,7 @@ async function agentWithFirst(paths: readonly string[], socket: string, lib: Ssh
 
 /** The public half of a private key: FILE.pub, else what an OpenSSH key says of itself before its encrypted part. */
 async function publicHalf(path: string, lib: Ssh2): Promise<Buffer | undefined> {
-  const read = async (file: string): Promise<string> => readFile(file, 'utf8').catch(() => '')
+  const read = async (file: string): Promise<string> => readFile(file).then(decodeText, () => '')
   const key = lib.utils.parseKey((await read(path.endsWith('.pub') ? path : `${path}.pub`)).trim())
   if (!(key instanceof Error)) return key.getPublicSSH()
   const [, base64 = ''] = /BEGIN OPENSSH PRIVATE KEY-----([^-]+)/.exec(await read(path)) ?? []
@@ -218,7 +219,7 @@ async function readKey(
 ): Promise<ssh2.ParsedKey | string> {
   let text: string
   try {
-    text = await readFile(path, 'utf8')
+    text = decodeText(await readFile(path))
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
     return `${shown}: ${code === 'ENOENT' ? 'no such file' : `cannot be read (${code ?? String(error)})`}`

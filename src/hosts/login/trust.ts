@@ -1,5 +1,6 @@
-import { appendFileSync, mkdirSync, readFileSync } from 'node:fs'
+import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { decodeText, utf16OrderOf } from '../../plan/encoding.ts'
 import {
   algorithmsFor,
   fingerprint,
@@ -104,16 +105,19 @@ function shownLine(line: KnownHost): string {
 
 function readIfThere(file: string): string {
   try {
-    return readFileSync(file, 'utf8')
+    return decodeText(readFileSync(file))
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return ''
     throw error
   }
 }
 
-/** One write in append mode: lines of several processes do not mix. */
+/** One write in append mode, in the file's own encoding: lines of several processes do not mix. */
 function append(file: string, line: string): void {
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
   const text = readIfThere(file)
-  appendFileSync(file, text === '' || text.endsWith('\n') ? line : `\n${line}`, { mode: 0o600 })
+  const added = text === '' || text.endsWith('\n') ? line : `\n${line}`
+  const order = existsSync(file) ? utf16OrderOf(readFileSync(file)) : undefined
+  const bytes = Buffer.from(added, order === undefined ? 'utf8' : 'utf16le')
+  appendFileSync(file, order === 'big' ? bytes.swap16() : bytes, { mode: 0o600 })
 }

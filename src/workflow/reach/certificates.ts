@@ -1,4 +1,5 @@
 import { certificateFindings } from '../../catalog/ownCertificates.ts'
+import { toUtf8 } from '../../plan/encoding.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { preview } from '../../plan/preview.ts'
 import { localReader } from '../../playbook/read.ts'
@@ -23,7 +24,7 @@ export function ownCertificates(
   const read = localReader(folder)
   const file = (name: string): string | undefined => {
     const content = read(name)
-    return typeof content === 'string' ? undefined : Buffer.from(content).toString('latin1')
+    return typeof content === 'string' ? undefined : toUtf8(content).toString('latin1')
   }
   const secret = (reference: string): string | undefined =>
     known(reference) ?? (reference.startsWith('file:') ? file(reference.slice('file:'.length)) : undefined)

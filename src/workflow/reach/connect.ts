@@ -6,6 +6,7 @@ import { localUser } from '../../hosts/login/localUser.ts'
 import { readonly } from '../../hosts/readonly.ts'
 import { type Connect, Unreachable } from '../../hosts/session.ts'
 import { connectSsh } from '../../hosts/login/ssh.ts'
+import { findPinnedText } from '../../plan/encoding.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Digest, HostName, Json, Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
@@ -89,8 +90,9 @@ export function factsOf(products: readonly Product[]): ReadonlyMap<string, Fact>
 
 function pinned(path: string, named: string, sha256: Digest): string {
   const content = readFileSync(path)
+  const text = findPinnedText(content, sha256)
+  if (text !== undefined) return text
   const now = createHash('sha256').update(content).digest('hex')
-  if (now === sha256) return content.toString('utf8')
   throw new Quit(
     'stale',
     `${named} was changed since the plan was made (sha256 ${now.slice(0, 12)}, was ${sha256.slice(0, 12)})`,

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { playbookRules } from '../../catalog/rules.ts'
+import { toUtf8 } from '../../plan/encoding.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { withFile } from '../../plan/quote.ts'
 import type { Digest, HostName } from '../../plan/step.ts'
@@ -86,9 +87,11 @@ export async function loadValidPlaybook(
   return { ...common, topology: { ...topology, only: chosen.only }, without: all }
 }
 
-/** Of the very file, as a backup keeps it. */
+/** Returns the digest of a playbook file as a backup keeps it: in UTF-8. */
 export function sha256Of(path: string): string {
-  return createHash('sha256').update(readFileSync(path)).digest('hex')
+  return createHash('sha256')
+    .update(toUtf8(readFileSync(path)))
+    .digest('hex')
 }
 
 /** Reads a playbook and everything that any rule has to say about it and the files that it names. */

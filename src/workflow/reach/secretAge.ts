@@ -1,6 +1,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { userFolder } from '../../hosts/login/home.ts'
+import { decodeText, toUtf8 } from '../../plan/encoding.ts'
 import { openToOthers } from './openToOthers.ts'
 import type { Sources } from './secrets.ts'
 
@@ -22,7 +23,7 @@ export async function readSecretAge(path: string, { env, folder }: Sources): Pro
   let bytes: Buffer
   try {
     if (statSync(file).size > MOST_BYTES) return { wrong: `${file} is too big for a secret` }
-    bytes = readFileSync(file)
+    bytes = toUtf8(readFileSync(file))
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? String(error)
     return { wrong: code === 'ENOENT' ? `there is no file ${file}` : `${file} cannot be read (${code})` }
@@ -35,8 +36,8 @@ export async function readSecretAge(path: string, { env, folder }: Sources): Pro
     const decrypter = new Decrypter()
     for (const identity of identities.found) decrypter.addIdentity(identity)
     const text = bytes.toString('latin1').trimStart()
-    const plain = await decrypter.decrypt(text.startsWith(ARMOR) ? armor.decode(text) : bytes, 'text')
-    const value = plain.replace(/\r?\n$/, '')
+    const plain = await decrypter.decrypt(text.startsWith(ARMOR) ? armor.decode(text) : bytes)
+    const value = decodeText(plain).replace(/\r?\n$/, '')
     return value === '' ? { wrong: `${file} holds nothing` } : { value }
   } catch (error) {
     return { wrong: `${file} cannot be decrypted: ${why(error)}` }
@@ -64,7 +65,7 @@ function readIdentities(
     try {
       const open = openToOthers(path)
       if (open !== undefined) return { wrong: open }
-      const lines = readFileSync(path, 'utf8').split('\n')
+      const lines = decodeText(readFileSync(path)).split('\n')
       found.push(...lines.map(line => line.trim()).filter(line => /^AGE-SECRET-KEY-/.test(line)))
     } catch (error) {
       const code = (error as NodeJS.ErrnoException).code ?? String(error)

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
+import { toUtf8 } from '../../plan/encoding.ts'
 import { Quit } from '../terminal/exit.ts'
 import { openToOthers } from './openToOthers.ts'
 import { readSecretAge } from './secretAge.ts'
@@ -102,11 +103,11 @@ function readSecretFile(path: string): Read {
     if (!stat.isFile()) return { wrong: `${path} is no file` }
     const open = openToOthers(path)
     if (open !== undefined) return { wrong: open }
-    const bytes = readFileSync(path)
+    const bytes = toUtf8(readFileSync(path))
     const value = bytes.toString('utf8').replace(/\r?\n$/, '')
-    // Windows saves so. What is read then is another secret, which an install would take without a word.
+    // Another encoding would give another secret, which an install would accept silently.
     if (!isUtf8(bytes) || /[\0\uFEFF]/.test(value))
-      return { wrong: `${path} is no plain UTF-8; save it as that, without a byte-order mark` }
+      return { wrong: `${path} is neither UTF-8 nor UTF-16 with a byte order mark; save it as UTF-8` }
     return value === '' ? { wrong: `${path} is empty` } : { value }
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? String(error)

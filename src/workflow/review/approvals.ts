@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import { decodeText } from '../../plan/encoding.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Digest } from '../../plan/step.ts'
 import { movingSteps } from '../../views/overview.ts'
@@ -80,12 +81,13 @@ export function rulesOf(base: string, playbook: string, io: Io): ApprovalRules |
   if (base.startsWith('-')) throw new Quit('usage', `'${base}' is no branch`)
   const folder = resolve(io.cwd, dirname(playbook))
   const git = (words: readonly string[]): string | undefined => {
-    const shown = spawnSync('git', words, { cwd: folder, encoding: 'utf8' })
+    const shown = spawnSync('git', words, { cwd: folder })
     if (shown.error !== undefined) throw new Quit('usage', `git cannot be run: ${shown.error.message}`)
+    const complaint = shown.stderr.toString().trim()
     // A checkout of another user, as in many containers. Git itself says what to do.
-    if (/dubious ownership|not a git repository/.test(shown.stderr))
-      throw new Quit('usage', `git cannot read ${folder}: ${shown.stderr.trim()}`)
-    return shown.status === 0 ? shown.stdout : undefined
+    if (/dubious ownership|not a git repository/.test(complaint))
+      throw new Quit('usage', `git cannot read ${folder}: ${complaint}`)
+    return shown.status === 0 ? decodeText(shown.stdout) : undefined
   }
   if (git(['rev-parse', '--verify', '--quiet', '--end-of-options', `${base}^{commit}`]) === undefined)
     throw new Quit('usage', `the base branch '${base}' is not in this checkout`, 'fetch it first')
@@ -157,7 +159,7 @@ function keysOf(rules: ApprovalRules, name: string): readonly string[] {
 function readApprovals(path: string, digest: Digest): Approvals['approvals'] {
   let given: Partial<Approvals>
   try {
-    given = JSON.parse(readFileSync(path, 'utf8')) as Partial<Approvals>
+    given = JSON.parse(decodeText(readFileSync(path))) as Partial<Approvals>
   } catch (error) {
     throw new Quit('unanswered', `${path} cannot be read: ${(error as Error).message}`)
   }

@@ -4,6 +4,7 @@ import { stableFacts } from '../../catalog/compile.ts'
 import { products } from '../../catalog/index.ts'
 import { member, shown } from '../../catalog/os/text.ts'
 import { canonical } from '../../plan/canonical.ts'
+import { decodeText } from '../../plan/encoding.ts'
 import { factKey } from '../../plan/fact.ts'
 import type { Paces } from '../../plan/pace.ts'
 import { preview } from '../../plan/preview.ts'
@@ -221,7 +222,7 @@ export async function presentFiles(
 export function savedText(path: string): string | undefined {
   let text: string
   try {
-    text = readFileSync(path, 'utf8')
+    text = decodeText(readFileSync(path))
   } catch {
     return undefined
   }
@@ -237,7 +238,7 @@ export function savedText(path: string): string | undefined {
 export function readSaved(file: string, io: Io): SavedPlan {
   let text: string
   try {
-    text = readFileSync(resolve(io.cwd, file), 'utf8')
+    text = decodeText(readFileSync(resolve(io.cwd, file)))
   } catch (error) {
     throw new Quit(
       'usage',
@@ -280,7 +281,7 @@ export function saveDocument(file: string, text: string, io: Io): void {
 
 function startOf(path: string): string {
   try {
-    return statSync(path).isFile() ? readFileSync(path, 'utf8').slice(0, 1) : ''
+    return statSync(path).isFile() ? decodeText(readFileSync(path)).slice(0, 1) : ''
   } catch {
     // It is not there, or nobody may look: writing tells whether it may be written.
     return ''

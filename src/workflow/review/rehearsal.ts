@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { products } from '../../catalog/index.ts'
+import { findPinnedText } from '../../plan/encoding.ts'
 import { preview } from '../../plan/preview.ts'
 import type { Rehearsed } from '../../plan/rehearsed.ts'
 import type { Level } from '../../plan/saved.ts'
@@ -202,8 +202,8 @@ function withOwn(plan: Plan, stage: Stage): { readonly stage: Stage; readonly ta
 }
 
 function pinnedText(path: string, sha256: Digest): string {
-  const content = readFileSync(path)
-  if (createHash('sha256').update(content).digest('hex') === sha256) return content.toString('utf8')
+  const text = findPinnedText(readFileSync(path), sha256)
+  if (text !== undefined) return text
   throw new Quit('stale', `${path} was changed while the plan was rehearsed`, 'run the same command again')
 }
 

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import { compile, findings, questions, stableFacts } from '../../catalog/compile.ts'
 import { products } from '../../catalog/index.ts'
 import { canonical, digest } from '../../plan/canonical.ts'
+import { decodeText } from '../../plan/encoding.ts'
 import { perHost } from '../../plan/saved.ts'
 import type { Digest, HostName, Json } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -46,7 +47,7 @@ export function readSnapshot(file: string, io: Io): Snapshot {
     new Quit('usage', `${file} ${what}`, 'runbook inspect FILE --out SNAPSHOT writes one')
   let given: Partial<Snapshot>
   try {
-    given = JSON.parse(readFileSync(resolve(io.cwd, file), 'utf8')) as Partial<Snapshot>
+    given = JSON.parse(decodeText(readFileSync(resolve(io.cwd, file)))) as Partial<Snapshot>
   } catch (error) {
     throw no(`cannot be read: ${(error as Error).message}`)
   }

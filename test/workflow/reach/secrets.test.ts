@@ -17,7 +17,8 @@ beforeAll(() => {
   put('group', 'x', 0o640)
   put('empty', '\n', 0o600)
   put('marked', '\uFEFFpass', 0o600)
-  put('utf16', Buffer.from('\uFEFFpass', 'utf16le'), 0o600)
+  put('utf16', Buffer.from('\uFEFFpass\r\n', 'utf16le'), 0o600)
+  put('unmarked', Buffer.from('pass', 'utf16le'), 0o600)
   put('latin1', Buffer.from('pässword', 'latin1'), 0o600)
 })
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -48,8 +49,12 @@ describe('readSecrets', () => {
     ])
   })
 
-  it.each(['marked', 'utf16', 'latin1'])('takes no other secret than the one that was typed: %s', name => {
-    expect(() => read(`file:${name}`)).toThrow(/is no plain UTF-8; save it as that/)
+  it.each(['marked', 'utf16'])('reads a file with a byte order mark as it was typed: %s', name => {
+    expect(read(`file:${name}`)(`file:${name}`)).toBe('pass')
+  })
+
+  it.each(['unmarked', 'latin1'])('refuses a file whose encoding is in doubt: %s', name => {
+    expect(() => read(`file:${name}`)).toThrow(/is neither UTF-8 nor UTF-16 with a byte order mark/)
   })
 
   it('names all that are missing in one go, and what to do', () => {

@@ -1,0 +1,38 @@
+import { createHash } from 'node:crypto'
+import type { Digest } from './step.ts'
+
+/** Returns the byte order of UTF-16 that a byte order mark announces, or undefined without such a mark. */
+export function utf16OrderOf([first, second]: Uint8Array): 'little' | 'big' | undefined {
+  if (first === 0xff && second === 0xfe) return 'little'
+  return first === 0xfe && second === 0xff ? 'big' : undefined
+}
+
+/**
+ * Converts a file that begins with a byte order mark to plain UTF-8. UTF-16 also gets LF line ends, because Windows' shell writes
+ * it with CRLF. Other files, and damaged UTF-16, are returned unchanged.
+ */
+export function toUtf8(content: Uint8Array): Buffer {
+  const bytes = Buffer.from(content.buffer, content.byteOffset, content.length)
+  if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf) return bytes.subarray(3)
+  const order = utf16OrderOf(bytes)
+  if (order === undefined) return bytes
+  try {
+    const littleEndian = order === 'little' ? bytes : Buffer.from(bytes).swap16()
+    const text = new TextDecoder('utf-16le', { fatal: true }).decode(littleEndian)
+    return Buffer.from(text.replaceAll('\r\n', '\n'))
+  } catch {
+    return bytes
+  }
+}
+
+/** Decodes a file that a user brings: UTF-8, or UTF-16 with a byte order mark. */
+export function decodeText(content: Uint8Array): string {
+  return toUtf8(content).toString()
+}
+
+/** Returns the text that a plan pinned by this digest: the file as it is, or converted to UTF-8. Undefined if the file has changed. */
+export function findPinnedText(content: Buffer, sha256: Digest): string | undefined {
+  return [content, toUtf8(content)]
+    .find(bytes => createHash('sha256').update(bytes).digest('hex') === sha256)
+    ?.toString()
+}
