@@ -14,6 +14,13 @@ const PIECE_BLOCKS = 16
 /** 64 MiB a message where the line takes them as they are read: so much is sent again when it breaks. */
 const SENT_BYTES = 1024 * BLOCK_BYTES
 
+/** The help of a failure that no resume mends. Journals are searched for this text, so it must not change. */
+export const BAD_ARCHIVE_HELP =
+  'this set stays incomplete, and a resume would only check the same file again: make a new set. If that fails too, check the free space of the host and of the store'
+/** The same for a file that the store did not deliver, which may pass. */
+export const UNREAD_ARCHIVE_HELP =
+  'if the store was away, resume. If the file is gone or damaged, make a new set'
+
 /**
  * Carries large files between a host and a store, or from beside the playbook to a host. Each may be carried again as a whole when nobody knows how far it came: what is in the
  * store counts only with its record, and what comes to a host counts only when the op has ended.
@@ -145,10 +152,7 @@ async function proveAll(
       measured(known?.bytes),
     )
     if (seen.wrong.length > 0)
-      throw new StoreError(
-        seen.wrong.join('; '),
-        'this set is not complete: look at the host it came from, then take another',
-      )
+      throw new StoreError(seen.wrong.join('; '), seen.isUnread ? UNREAD_ARCHIVE_HELP : BAD_ARCHIVE_HELP)
     say(`${name}: ${String(seen.entries)} entries, sha256 ${seen.sha256}`)
     sums.push(`${seen.sha256}  ${name.slice(name.lastIndexOf('/') + 1)}\n`)
   }

@@ -14,6 +14,8 @@ export interface VerifiedArchive {
   readonly entries: number
   /** All that is not as it should be; empty: it is. */
   readonly wrong: readonly string[]
+  /** Set if the store did not deliver the file, so nothing is known of its content. */
+  readonly isUnread?: true
 }
 
 /** A document is read whole. */
@@ -64,6 +66,7 @@ export async function verifyArchive(
         sha256: '',
         entries: 0,
         wrong: [`${name} could not be read back: ${error.message}`],
+        isUnread: true,
       }
     }
     wrong.push(`${name} is corrupt: ${error.message}`)

@@ -19,6 +19,7 @@ import { keptDurations } from './review/durations.ts'
 import { presentFiles, reportOfSaved, saveDocument, toSave } from './review/planFile.ts'
 import { passOf, requireUnlocked, requireUnlockedBefore } from './runs/lock.ts'
 import { requireEnded } from './runs/mayResume.ts'
+import { nextAfterFailure, pinnedBranches } from './runs/outdated.ts'
 import { afterFailure } from './runs/rollback.ts'
 import { keptRun, type Maker, newRun, nextAfter, type Origin, typedRun } from './runs/runFolder.ts'
 import { lockAndRun, scopeOf } from './runs/runLocked.ts'
@@ -227,7 +228,12 @@ async function run(
     ...(by && { by }),
     ...(args.continues && { winds: args.continues }),
   }
-  const at = newRun(runsDir, report.plan, origin, world.clock.now())
+  // A migration is planned from two playbooks.
+  const inputs =
+    by?.verb === 'migrate'
+      ? undefined
+      : { playbook: playbook.digest, branches: pinnedBranches(seen.refs, seen.facts) }
+  const at = newRun(runsDir, report.plan, origin, world.clock.now(), inputs)
   const code = await lockAndRun(
     playbook,
     report,
@@ -241,7 +247,11 @@ async function run(
       output: args.output,
       parallel: args.parallel,
       ...(args.oneByOne && { oneByOne: true }),
-      next: { done: nextAfter(origin), resume: `runbook resume ${typedRun(at, io.cwd)}` },
+      next: {
+        done: nextAfter(origin),
+        resume: `runbook resume ${typedRun(at, io.cwd)}`,
+        failed: nextAfterFailure({ at, plan: report.plan, origin }, io.cwd),
+      },
       io,
     },
   )

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { bareEstate } from '../../src/catalog/os/bareHost.ts'
 import { keepStore, storeOf } from '../../src/catalog/storage/state.ts'
 import { bucket } from '../workflow/reach/store/bucket.ts'
-import { operate, type Operated } from './backedUp.ts'
+import { operate, type Operated } from './operated.ts'
 
 function loseEverything({ estate, topology }: Operated): void {
   const { hosts, shared } = bareEstate(topology)
@@ -32,10 +32,9 @@ async function expectRestoreAdvised(site: Operated, code: string, recipe: string
   expect(await site.type(`runbook plan ${file} --detailed-exitcode`)).toMatchObject({ code: 0 })
 }
 
-async function installAndBackUp(site: Operated, fill = (): void => undefined): Promise<void> {
+async function installAndBackUp(site: Operated): Promise<void> {
   const file = `${site.topology.name}.yml`
   expect(await site.type(`runbook apply ${file} --yes`)).toMatchObject({ code: 0 })
-  fill()
   expect(await site.type(`runbook backup create ${file} --set good --yes`)).toMatchObject({ code: 0 })
 }
 
@@ -67,7 +66,7 @@ describe('the open registry, with its sets in a bucket', () => {
     const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
     site = await operate(
       'registry-ha',
-      `{ to: { s3: { endpoint: "${endpoint}", region: r, bucket: backups, accessKey: "env:S3_KEY", secretKey: "env:S3_SECRET" } } }`,
+      `backup: { to: { s3: { endpoint: "${endpoint}", region: r, bucket: backups, accessKey: "env:S3_KEY", secretKey: "env:S3_SECRET" } } }\n`,
     )
   })
   afterAll(async () => {
@@ -122,7 +121,7 @@ it.each([
   ['registry-ha', '{ to: { host: { name: lb1, path: /srv/backups } } }', 'registry-total-loss'],
   ['swarm-ha', '{ to: { directory: backups } }', 'swarm-total-loss'],
 ])('%s is restored after a total loss, with backup: %s', async (name, backup, recipe) => {
-  const site = await operate(name, backup)
+  const site = await operate(name, `backup: ${backup}\n`)
   onTestFinished(site.close)
   await installAndBackUp(site)
   const { lb1 } = site.estate.hosts
@@ -134,7 +133,7 @@ it.each([
 describe('UCP and DTR', () => {
   let site: Operated
   beforeAll(async () => {
-    site = await operate('minimal', '{ to: { directory: backups }, images: { copy: true } }')
+    site = await operate('minimal', 'backup: { to: { directory: backups }, images: { copy: true } }\n')
     await installAndBackUp(site)
   })
   afterAll(() => site.close())

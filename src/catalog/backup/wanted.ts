@@ -107,6 +107,8 @@ export function backupWanted(topology: Topology, plan: Plan, facts: Facts): read
   const steps = plan.steps.filter(
     step =>
       step.risk === 'irreversible' &&
+      // A product's backup does not hold what own steps delete.
+      step.inferredRisk !== true &&
       runs.has(step.id) &&
       !own.includes(step.kind) &&
       (topology.backup !== undefined || step.kind === always),

@@ -8,6 +8,7 @@ import { connectWorld, factsOf } from '../../workflow/reach/connect.ts'
 import { flagsOf } from '../../workflow/reach/choose.ts'
 import { fetchSecrets, secretsIn } from '../../workflow/reach/secrets.ts'
 import { fetchRun } from '../../workflow/runs/fetchRun.ts'
+import { isUnsettled } from '../../workflow/runs/openCommands.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import {
   requireNewestCopy,
@@ -16,6 +17,12 @@ import {
   requireSameVersion,
   requireWritable,
 } from '../../workflow/runs/mayResume.ts'
+import {
+  applyCommand,
+  findMovedBranches,
+  hasPlaybookChanged,
+  nextAfterFailure,
+} from '../../workflow/runs/outdated.ts'
 import { afterFailure } from '../../workflow/runs/rollback.ts'
 import { type Kept, keptRun, nextAfter, typedRun } from '../../workflow/runs/runFolder.ts'
 import { runLocked, scopeOf } from '../../workflow/runs/runLocked.ts'
@@ -70,6 +77,10 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
     io.err(`next: ${nextAfter(origin)}\n`)
     return exits.ok
   }
+  const isEdited = await hasPlaybookChanged(kept, io)
+  const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !isUnsettled(kept)
+  // Other runs may go on: a new plan can be impossible while a command is in doubt or a recovery is half done.
+  if (isEdited && hasFailed && origin.by === undefined) return refuseOldPlan(kept, io)
   await loadToolsToRun(plan)
   const folder = dirname(origin.playbook)
   const refs = asked(plan).filter(ref => plan.without?.hosts.includes(ref.host) !== true)
@@ -83,6 +94,11 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   try {
     await requireNewestCopy(kept, sessions)
     await requireNoLaterRun(kept, sessions, io.cwd)
+    const changes = [
+      ...(isEdited ? [describeEdit(kept)] : []),
+      ...(await findMovedBranches(kept, world, sessions)),
+    ]
+    for (const change of changes) io.err(`${change}; this run goes on with its old plan\n`)
     const code = await runLocked({
       plan,
       at,
@@ -93,7 +109,11 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       sessions,
       output: args.output,
       parallel: args.parallel,
-      next: { done: nextAfter(origin), resume: `runbook resume ${typedRun(at, io.cwd)}` },
+      next: {
+        done: changes.length > 0 && origin.by === undefined ? applyCommand(kept, io.cwd) : nextAfter(origin),
+        resume: `runbook resume ${typedRun(at, io.cwd)}`,
+        failed: nextAfterFailure(kept, io.cwd, changes.length > 0),
+      },
       io,
       scope: scopeOf(plan),
       ...(origin.winds && { continues: origin.winds }),
@@ -107,6 +127,20 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   } finally {
     await sessions.closeAll()
   }
+}
+
+function describeEdit({ origin, at }: Kept): string {
+  return `${origin.named}, or a file that it names, has changed since run ${at.id} began`
+}
+
+/** Refuses to repeat a failed plan whose playbook was edited: the edit is usually the fix, or takes the change back. */
+function refuseOldPlan(kept: Kept, io: Io): never {
+  const apply = applyCommand(kept, io.cwd)
+  throw new Quit(
+    'stale',
+    `${describeEdit(kept)}, and a resume would repeat the old plan`,
+    `nothing was changed. To resume the old plan, undo the edit. To carry out the new text:\nnext: ${apply}`,
+  )
 }
 
 /** A new plan from the playbook and what is there now, in place of the rest of the run: by what made the old one. */

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { basename, dirname, join, resolve } from 'node:path'
 import { digest } from '../../plan/canonical.ts'
 import { quote } from '../../plan/quote.ts'
-import type { Plan } from '../../plan/step.ts'
+import type { Digest, FactRef, Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
 import { type Past, readJournal } from '../../run/journal.ts'
 import { Quit } from '../terminal/exit.ts'
@@ -31,6 +31,16 @@ export interface Origin {
   readonly set?: readonly string[]
   /** What its plan was made by. Absent: `apply`. */
   readonly by?: Maker
+  /** Absent in rollbacks, in migrations, and in runs of versions that did not note it. */
+  readonly inputs?: PlanInputs
+}
+
+/** The inputs of a plan that people change after a failure. */
+export interface PlanInputs {
+  /** Digest of the playbook with the files that it names. */
+  readonly playbook: Digest
+  /** The commit that each git branch was at. */
+  readonly branches: readonly { readonly ref: FactRef; readonly commit: string }[]
 }
 
 /** A command that makes plans of its own from a playbook, with what it was told. */
@@ -49,11 +59,9 @@ export type Maker =
 export function nextAfter({ by, named }: Pick<Origin, 'by' | 'named'>): string {
   switch (by?.verb) {
     case 'reset':
-      return `runbook apply ${quote(named)}, to build it anew`
+      return `runbook apply ${quote(named)}`
     case 'backup':
       return `runbook backup list ${quote(named)}`
-    case 'restore':
-      return `runbook status ${quote(named)}, watched for 15 minutes`
     default:
       return `runbook status ${quote(named)}`
   }
@@ -81,12 +89,18 @@ export function typedRun({ id, folder }: RunFolder, cwd: string): string {
 }
 
 /** A folder for a new run, with what a resume needs. @throws Quit when it cannot be written: nothing is left of it */
-export function newRun(runsDir: string, plan: Plan, origin: Origin, nowMs: number): RunFolder {
+export function newRun(
+  runsDir: string,
+  plan: Plan,
+  origin: Origin,
+  nowMs: number,
+  inputs?: PlanInputs,
+): RunFolder {
   let place: RunFolder | undefined
   try {
     place = at(runsDir, freshFolder(runsDir, plan.name, nowMs))
     write(join(place.folder, 'plan.json'), plan)
-    write(join(place.folder, 'run.json'), { ...origin, tool: packageVersion() })
+    write(join(place.folder, 'run.json'), { ...origin, tool: packageVersion(), inputs })
     return place
   } catch (error) {
     if (place !== undefined) discardRun(place)

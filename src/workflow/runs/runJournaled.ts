@@ -27,7 +27,9 @@ import { exitOfRun, exits, Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import type { OutputKind } from '../terminal/options.ts'
 import { endNow, interruptUs, onInterrupt } from '../terminal/signals.ts'
+import { withHangHints } from './hangHints.ts'
 import { inDoubtCommands } from './inDoubt.ts'
+import { openCommands } from './openCommands.ts'
 import { type RunFolder, typedRun } from './runFolder.ts'
 
 /** A plan and all that is needed to make it true. */
@@ -48,7 +50,12 @@ export interface JournaledRun {
   /** Each step is awaited before the next is sent to its host. */
   readonly oneByOne?: boolean
   /** What to type next: when it is done, and to go on when it is not. */
-  readonly next: { readonly done: string; readonly resume: string }
+  readonly next: {
+    readonly done: string
+    readonly resume: string
+    /** Returns another command than `resume` for a failure that a resume would only repeat. */
+    readonly failed?: (run: Run) => string | undefined
+  }
   readonly io: Io
   /** What a person says about a step in doubt. */
   readonly assume?: { readonly step: string; readonly done: boolean }
@@ -98,7 +105,8 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
       viewFault ??= String(error)
     }
   }
-  const view = await chooseView(job, shown)
+  const reattached = past ? openCommands({ at, plan, past }).map(({ step }) => step.id) : []
+  const view = withHangHints(await chooseView(job, shown), plan, typedRun(at, io.cwd), reattached)
   const startedMs = world.clock.now()
   const timer = setInterval(() => shown(() => view.tick(world.clock.now())), TICK_MS)
   const interrupt = onInterrupt(
@@ -198,9 +206,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
       // Of a run gone on with, what was foreseen at its start is not known any more.
       fidelity: fidelity(plan, begun, past === undefined ? preview(plan, job.observed.facts) : undefined),
       meaning: failure => meaningOf('line' in failure ? [failure.line] : lastLines(failure)),
-      next: whole
-        ? job.next.done
-        : ((run.outcome === 'stopped' ? io.insteadOfResume : undefined) ?? job.next.resume),
+      next: nextCommand(run, job),
     },
     job.output === 'json' ? io.errPaint : io.outPaint,
   )
@@ -221,6 +227,12 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
     if (!io.interactive) return exits.unanswered
   }
   return exitOfRun(run.outcome, interrupt.stoppedBy())
+}
+
+function nextCommand(run: Run, { next, io }: JournaledRun): string {
+  if (run.outcome === 'done') return next.done
+  if (run.outcome === 'stopped') return io.insteadOfResume ?? next.resume
+  return (run.outcome === 'failed' ? next.failed?.(run) : undefined) ?? next.resume
 }
 
 /** Any step may print the secret of another one, whose turn is to come or was in an earlier part of the run. */

@@ -34,19 +34,22 @@ const running = { output: 'plain', parallel: 1, runsDir: 'runs' } as const
 const long = { timeoutSeconds: 60 }
 
 it('a file that was changed since is no question that nobody answered, and what to do about it is said', async () => {
-  let code = 3
+  let isResumed = false
   const steps = [
     { name: 'Fails', hosts: ['h1'], command: { argv: ['fails'], ...long } },
     { name: 'File', hosts: ['h1'], file: { path: '/etc/a.conf', source: 'a.conf' } },
   ]
   const { folder, person, io } = await site({}, steps, connect => async host => ({
     ...(await connect(host)),
-    exec: () => Promise.resolve({ code, stdout: '', stderr: '' }),
+    exec() {
+      // An edit before the resume would be refused at its start.
+      if (isResumed) writeFileSync(join(folder, 'a.conf'), 'as it is now\n')
+      return Promise.resolve({ code: isResumed ? 0 : 3, stdout: '', stderr: '' })
+    },
   }))
   expect(await apply({ ...running, file: 'site.yml', dryRun: false, yes: true }, io)).toBe(15)
-  code = 0
-  writeFileSync(join(folder, 'a.conf'), 'as it is now\n')
   person.clear()
+  isResumed = true
   expect(await resume(running, io)).toBe(15)
   expect(person.out).toMatch(/a\.conf was changed since the plan was made[^]*--replan/)
 })

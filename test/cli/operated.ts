@@ -19,7 +19,7 @@ export interface Screen {
   readonly next: readonly string[]
 }
 
-/** Simulated hosts of an example playbook with a `backup:` section, operated by command lines. */
+/** Simulated hosts of a playbook, operated by command lines. */
 export interface Operated {
   readonly folder: string
   readonly topology: Topology
@@ -40,16 +40,16 @@ const env = {
   S3_SECRET: 'geheim/+=',
 }
 
-/** @param backup the value of the `backup:` key */
+/** @param more text that is appended to the example `name`, or the whole playbook if there is no such example */
 export async function operate(
   name: string,
-  backup: string,
+  more: string,
   spoil?: SimulationOptions['spoil'],
 ): Promise<Operated> {
-  const folder = mkdtempSync(join(tmpdir(), 'runbook-backed-up-'))
+  const folder = mkdtempSync(join(tmpdir(), 'runbook-operated-'))
   cpSync(join(packageRoot(), 'playbooks'), folder, { recursive: true })
   chmodSync(join(folder, 'files/registry-key.pem'), 0o600)
-  appendFileSync(join(folder, `${name}.yml`), `\nbackup: ${backup}\n`)
+  appendFileSync(join(folder, `${name}.yml`), more)
   const said = heard(folder, {
     env,
     interactive: true,

@@ -1,0 +1,114 @@
+import { resolve } from 'node:path'
+import { factKey, type Facts } from '../../plan/fact.ts'
+import { quote } from '../../plan/quote.ts'
+import type { FactRef } from '../../plan/step.ts'
+import type { Run } from '../../run/fold.ts'
+import { observe } from '../../run/observe.ts'
+import { BAD_ARCHIVE_HELP, UNREAD_ARCHIVE_HELP } from '../../run/transfer.ts'
+import type { Sessions, World } from '../../run/world.ts'
+import { clean } from '../../views/clean.ts'
+import { flagsOf } from '../reach/choose.ts'
+import { loadValidPlaybook } from '../reach/load.ts'
+import { Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+import { packageVersion } from '../terminal/package.ts'
+import { isUnsettled } from './openCommands.ts'
+import { type Kept, type Origin, type PlanInputs, typedRun } from './runFolder.ts'
+
+/** Returns the git branches that a plan has resolved to commits. */
+export function pinnedBranches(refs: readonly FactRef[], facts: Facts): PlanInputs['branches'] {
+  return refs
+    .filter(ref => ref.fact === 'step.branch')
+    .flatMap(ref => {
+      const commit = commitOf(ref, facts)
+      return commit === undefined ? [] : [{ ref, commit }]
+    })
+}
+
+function commitOf(ref: FactRef, facts: Facts): string | undefined {
+  return (facts.get(factKey(ref)) as { readonly commit: string } | null | undefined)?.commit
+}
+
+/** True if the playbook, or a file that it names, differs from what the plan was made from. Says so if that cannot be told. */
+export async function hasPlaybookChanged({ origin }: Kept, io: Io): Promise<boolean> {
+  // Another version may resolve the same text to other defaults.
+  if (origin.inputs === undefined || origin.tool !== packageVersion()) return false
+  try {
+    const now = await loadValidPlaybook(origin.playbook, { ...io, err: () => undefined })
+    return now.digest !== origin.inputs.playbook
+  } catch (error) {
+    if (!(error instanceof Quit) || error.exit !== 'invalid') throw error
+    io.err(`${origin.named} is missing or invalid now; the run goes on with the plan that it began with\n`)
+    return false
+  }
+}
+
+/** Returns one sentence for each pinned git branch that has a newer commit by now. */
+export async function findMovedBranches(
+  { origin }: Kept,
+  world: World,
+  sessions: Sessions,
+): Promise<readonly string[]> {
+  const pinned = origin.inputs?.branches ?? []
+  const { facts } = await observe(
+    pinned.map(({ ref }) => ref),
+    world,
+    sessions,
+  )
+  const sentences = pinned.flatMap(({ ref, commit }) => {
+    const now = commitOf(ref, facts)
+    const { branch, url } = ref.args as { readonly branch: string; readonly url: string }
+    return now && now !== commit
+      ? [clean(`branch ${branch} of ${url} has moved from ${commit.slice(0, 12)} to ${now.slice(0, 12)}`)]
+      : []
+  })
+  return [...new Set(sentences)]
+}
+
+/** True if a run has failed on an archive that is corrupt, or that could not be read back twice. No resume makes it again. */
+export function isBeyondResume({ steps }: Pick<Run, 'steps'>): boolean {
+  return [...steps.values()].some(
+    ({ failure, attempt }) =>
+      failure?.why === 'interrupted' &&
+      (failure.help === BAD_ARCHIVE_HELP || (failure.help === UNREAD_ARCHIVE_HELP && attempt > 1)),
+  )
+}
+
+type Begun = Pick<Kept, 'at' | 'plan' | 'origin'>
+
+function typedFile({ named, playbook }: Origin, cwd: string): string {
+  return quote(resolve(cwd, named) === playbook ? named : playbook)
+}
+
+/** Returns the command that makes a new plan in place of the rest of a failed run. */
+function replanCommand(begun: Begun, cwd: string): string {
+  const { by } = begun.origin
+  // A run that still holds its hosts lets only its own successor in.
+  if (isUnsettled(begun) || (by !== undefined && by.verb !== 'backup'))
+    return `runbook resume ${typedRun(begun.at, cwd)} --replan`
+  return by === undefined ? applyCommand(begun, cwd) : `runbook backup create ${typedFile(begun.origin, cwd)}`
+}
+
+/** Returns the `apply` that began a run, with its flags. */
+export function applyCommand({ plan, origin }: Begun, cwd: string): string {
+  const { without, only } = flagsOf(plan)
+  return [
+    `runbook apply ${typedFile(origin, cwd)}`,
+    ...(origin.prune ? ['--prune'] : []),
+    ...(without === undefined ? [] : [`--without ${quote(without)}`]),
+    ...(only === undefined ? [] : [`--only ${quote(only)}`]),
+    ...(origin.mayFail === undefined ? [] : [`--may-fail ${origin.mayFail}`]),
+  ].join(' ')
+}
+
+/**
+ * Returns the function that chooses the command after a failure.
+ * @param isOutdated true if the plan's inputs have changed since it was made
+ */
+export function nextAfterFailure(
+  begun: Begun,
+  cwd: string,
+  isOutdated = false,
+): (run: Run) => string | undefined {
+  return run => (isOutdated || isBeyondResume(run) ? replanCommand(begun, cwd) : undefined)
+}
