@@ -107,6 +107,15 @@ describe('the open registry, with its sets in a bucket', () => {
     expect(stored()).toMatchObject(IMAGES)
   })
 
+  it('warns when clients have already pushed into an emptied storage', async () => {
+    const before = stored()
+    keepStore(site.estate, EXPORT, { files: { 'team/new:1': `sha256:${'c'.repeat(64)}` } })
+    const { code, text } = await site.type('runbook plan registry-ha.yml')
+    keepStore(site.estate, EXPORT, { files: before })
+    expect(text).toMatch(/RB1122.*`runbook explain RB0536` shows how to restore set newer/)
+    expect(code).toBe(0)
+  })
+
   it('keeps newer images when only its members were lost', async () => {
     const newer = { 'team/app:2': `sha256:${'b'.repeat(64)}` }
     keepStore(site.estate, EXPORT, { files: { ...stored(), ...newer } })

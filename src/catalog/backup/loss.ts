@@ -19,8 +19,8 @@ import type { BackupSet } from './set.ts'
 /** A part of the cluster that is not on the hosts. Only the backup store can tell whether it was lost or never existed. */
 export interface Loss {
   readonly recipe: RecipeName
-  /** The finding that refuses to install it anew. */
-  readonly code: 'RB0806' | 'RB1120'
+  /** The finding that reports it. RB1122 only warns, since the part is in use again. */
+  readonly code: 'RB0806' | 'RB1120' | 'RB1122'
   /** The state of the hosts, as the beginning of a message. */
   readonly seen: string
   /** The part's name in messages. */
@@ -128,10 +128,11 @@ function findImageLoss(topology: Topology, surveyed: Surveyed): Loss | undefined
   if (storage === undefined) return undefined
   return {
     recipe: 'registry-total-loss',
-    code: 'RB1120',
+    code: storage === 'refilled' ? 'RB1122' : 'RB1120',
     seen: {
       empty: "the registry's storage has no images",
       partial: "the restore of the registry's images broke off",
+      refilled: "the registry's storage has images, but has lost the test images of all members",
       unseen: 'no host has the registry or sees its storage yet',
     }[storage],
     part: 'registry',
@@ -146,7 +147,7 @@ function judgeStorage(
   topology: Topology,
   registry: RegistrySpec,
   { plan, facts }: Surveyed,
-): 'empty' | 'partial' | 'unseen' | undefined {
+): 'empty' | 'partial' | 'refilled' | 'unseen' | undefined {
   const isMounted = (host: HostName): boolean =>
     plan.steps
       .filter(step => step.kind === 'registry.mount' && step.host === host)
@@ -156,7 +157,11 @@ function judgeStorage(
     return { isMounted: isMounted(host), has: question && answerTo(question, facts) }
   })
   if (folders.some(({ has }) => has === 'begun')) return 'partial'
-  if (folders.some(({ has }) => has)) return undefined
+  if (folders.some(({ has }) => has)) {
+    const lacksTestImage = (host: HostName): boolean =>
+      holds({ ...sees(topology, registry, host, host), is: 'absent' }, facts)
+    return registry.hosts.every(lacksTestImage) ? 'refilled' : undefined
+  }
 
   const target = directTarget(topology.storage)
   const views = target ? registry.hosts.map(host => answerTo(marksRef(topology, target, host), facts)) : []

@@ -19,7 +19,25 @@ export const lossPages: readonly RulePage[] = [
     why: 'Empty hosts look the same before a first install and after a total loss. Only the backup store tells the two apart, and it could not be read.',
     fix: 'Make the store readable from this machine; `runbook backup list FILE` tries it. For a first install, accept the finding with the reason, and delete that entry afterwards.',
   },
+  {
+    code: 'RB1122',
+    severity: 'warning',
+    title: 'The storage of the open registry may have been emptied and pushed to since',
+    why: 'Every member keeps a test image in the storage. All of them are gone, while other images are there. Either somebody deleted the repository runbook/check, or the storage was lost and clients have pushed into an empty one.',
+    fix: 'Pull an image that is older than the backup set. If it is gone, `runbook explain RB0536` shows how to restore the set and keep the new images. If it is there, `runbook apply FILE` pushes the test images again.',
+  },
 ]
+
+/** Returns the warning about a storage that clients have pushed into after its loss. */
+export function warnOfRefill({ code, seen }: Loss, set: string): Finding {
+  return {
+    code,
+    severity: 'warning',
+    path: ['storage'],
+    message: `${seen}: clients may be pushing into a storage that was emptied`,
+    help: `if older images are gone too, \`runbook explain RB0536\` shows how to restore set ${set} and keep the new ones`,
+  }
+}
 
 /** Returns the refusal to install anew what a set holds. */
 export function refuseBesideSet(

@@ -1,6 +1,11 @@
 import { settle } from '../../catalog/accept.ts'
 import { findLosses, type Loss, lossQuestions } from '../../catalog/backup/loss.ts'
-import { lossPages, refuseBesideSet, refuseUnreadStore } from '../../catalog/backup/lossFindings.ts'
+import {
+  lossPages,
+  refuseBesideSet,
+  refuseUnreadStore,
+  warnOfRefill,
+} from '../../catalog/backup/lossFindings.ts'
 import { pages as dtrPages } from '../../catalog/dtr/pages.ts'
 import type { RecipeName } from '../../catalog/recover/recipe.ts'
 import { Unreachable } from '../../hosts/session.ts'
@@ -20,11 +25,10 @@ import type { Survey } from './survey.ts'
 
 /** The backup store's answer about a part of the cluster that is missing on the hosts. */
 export interface Restorable {
-  /** An error, or a note if the playbook accepts it. */
   readonly finding: Finding
-  /** The command to type. Absent if the playbook accepts the finding. */
+  /** The command to type. Absent unless the finding refuses the plan. */
   readonly next?: string
-  /** Absent if the store could not be read, or if the playbook accepts the finding. */
+  /** Absent unless `next` is a restore. */
   readonly recipe?: RecipeName
 }
 
@@ -108,6 +112,7 @@ function judgeLoss(loss: Loss, sets: Listing, { topology, file }: ValidPlaybook)
     return finding.severity === 'error' ? found : { finding }
   }
   if ('unreadable' in sets) {
+    if (loss.code === 'RB1122') return undefined
     // An empty cluster is wanted, whatever the store has.
     if (topology.accepts?.some(({ code }) => code === loss.code)) return undefined
     const next = `runbook backup list ${quote(file)}`
@@ -115,6 +120,7 @@ function judgeLoss(loss: Loss, sets: Listing, { topology, file }: ValidPlaybook)
   }
   const newest = completeSetsOf(topology, sets).find(({ set }) => set && loss.isIn(set))
   if (newest === undefined) return undefined
+  if (loss.code === 'RB1122') return { finding: warnOfRefill(loss, newest.name) }
   const next = `runbook restore ${quote(file)} --set ${quote(newest.name)}`
   return unlessAccepted({ finding: refuseBesideSet(loss, newest, next), next, recipe: loss.recipe })
 }

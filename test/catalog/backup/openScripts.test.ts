@@ -114,6 +114,14 @@ describe.skipIf(missing !== undefined)('a backup of real registries over one fol
     expect((await sh.run(STORED, [join(sh.dir, 'nowhere'), 's4'])).stdout).toBe('none\n')
   })
 
+  it('finds the restore of any set that broke off, when no set is named', async () => {
+    const storage = join(sh.dir, 'half')
+    mkdirSync(storage)
+    expect((await sh.run(STORED, [storage, ''])).stdout).toBe('none\n')
+    writeFileSync(join(storage, '.runbook-restore-s7.begun'), '')
+    expect((await sh.run(STORED, [storage, ''])).stdout).toBe('begun\n')
+  })
+
   it('refuses a folder without images: the storage is not mounted there', async () => {
     const empty = join(sh.dir, 'empty')
     mkdirSync(empty)

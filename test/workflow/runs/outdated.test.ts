@@ -45,7 +45,7 @@ const APPLY = 'runbook apply site.yml --only h1'
 it.each([
   ['the playbook', CONTENT, 'site.yml'],
   ['a file that it names', 'file: { path: /etc/a, source: files/motd }', 'files/motd'],
-  ['a template', 'file: { path: /etc/a, template: files/motd }', 'files/motd'],
+  ['a template', 'template: { path: /etc/a, source: files/motd }', 'files/motd'],
 ])('does not repeat a failed plan after an edit of %s, and names the apply', async (_, step, file) => {
   const { site, hosts, edit, apply } = await failOnce(step)
   const [resume = ''] = (await apply()).next
