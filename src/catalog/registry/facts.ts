@@ -125,7 +125,7 @@ export const image: Fact<'whole' | 'absent' | 'broken' | 'down'> = {
   },
 }
 
-function loginOf(args: Json | undefined): Value {
+export function loginOf(args: Json | undefined): Value {
   const password = memberOf(args, 'password')
   return password === undefined
     ? ''

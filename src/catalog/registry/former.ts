@@ -1,11 +1,13 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { answerTo, ask, type Fact, type Facts, type Question } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
-import type { FactRef } from '../../plan/step.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { settle } from '../accept.ts'
-import { objectOf } from '../os/text.ts'
+import { objectOf, textArg } from '../os/text.ts'
 import { marksRef } from '../storage/facts.ts'
 import { directTarget } from '../storage/target.ts'
+import { lockableHosts } from '../usedHosts.ts'
+import { belongsScript } from './scripts.ts'
 
 export const formerPages: readonly RulePage[] = [
   {
@@ -13,7 +15,15 @@ export const formerPages: readonly RulePage[] = [
     severity: 'error',
     title: 'A former member may still take pushes',
     why: 'Its marker is in the shared storage, and the playbook does not name it any more. If its registry still runs, nobody closes it while garbage is collected, and the layers of its pushes are deleted.',
-    fix: 'Stop the registry on that host: `systemctl disable --now docker-registry`. Then delete its marker, as the message names it.',
+    fix: 'Keep the host under `hosts`, and let `runbook apply --prune` stop its registry. If the machine is gone, delete its marker, as the message names it.',
+    acceptable: true,
+  },
+  {
+    code: 'RB1054',
+    severity: 'warning',
+    title: 'A former member may still run',
+    why: 'A host that leaves `registry.hosts` leaves the balancer, but its registry runs on, with the users and the certificate of that day, and writes to the same storage. runbook contacts only hosts that stand under `hosts`.',
+    fix: 'Keep the host under `hosts` for one `runbook apply --prune`, which stops its registry. If the machine is gone, delete its marker, as the message names it.',
     acceptable: true,
   },
 ]
@@ -25,23 +35,65 @@ export function asksFormer(topology: Topology): readonly FactRef[] {
   return target === undefined || host === undefined ? [] : [marksRef(topology, target, host)]
 }
 
-/** Hosts that have stored in the name of this registry, and are none of its members. */
-export function formerMembers(topology: Topology, facts: Facts): readonly Finding[] {
-  const found = asksFormer(topology).flatMap(ask => Object.keys(objectOf(marksOf(ask, facts))))
-  const former = [...new Set(found)].filter(host => !topology.registry?.hosts.includes(host)).sort()
-  return settle(
-    topology,
-    formerPages,
-    former.map(host => ({
-      code: 'RB1052',
-      severity: 'error',
-      path: ['registry', 'hosts'],
-      message: `'${host}' was a member, and its registry may still take pushes`,
-      help: `stop docker-registry there, then delete .runbook-${topology.name}.${host} in the storage`,
-    })),
-  )
+/** Hosts that have a marker of this registry in the storage, and are none of its members. */
+export function markedFormerMembers(topology: Topology, facts: Facts): readonly HostName[] {
+  return asksFormer(topology)
+    .flatMap(question => Object.keys(objectOf(marksOf(question, facts))))
+    .filter(host => !topology.registry?.hosts.includes(host))
+    .sort()
 }
 
-function marksOf(ask: FactRef, facts: Facts) {
-  return answerTo<{ readonly marks?: { readonly [host: string]: string } }>(ask, facts)?.marks
+/** Refuses a collection of garbage. */
+export function formerMembers(topology: Topology, facts: Facts): readonly Finding[] {
+  const found = markedFormerMembers(topology, facts).map(host =>
+    formerMember(topology, host, 'RB1052', 'error'),
+  )
+  return settle(topology, formerPages, found)
+}
+
+/** Warns of the former members that this run does not stop. */
+export function unprunedMembers(topology: Topology, facts: Facts): readonly Finding[] {
+  const found = markedFormerMembers(topology, facts)
+    .filter(host => !hostsToPrune(topology).includes(host))
+    .map(host => formerMember(topology, host, 'RB1054', 'warning'))
+  return settle(topology, formerPages, found)
+}
+
+function formerMember(
+  topology: Topology,
+  host: HostName,
+  code: string,
+  severity: Finding['severity'],
+): Finding {
+  const before = topology.hosts[host] === undefined ? `put ${host} back under 'hosts', then ` : ''
+  return {
+    code,
+    severity,
+    path: ['registry', 'hosts'],
+    message: `'${host}' was a member, and its registry may still take pushes`,
+    help: `${before}runbook apply FILE --prune stops it; if the machine is gone, delete .runbook-${topology.name}.${host} in the storage`,
+  }
+}
+
+function marksOf(question: FactRef, facts: Facts) {
+  return answerTo<{ readonly marks?: { readonly [host: string]: string } }>(question, facts)?.marks
+}
+
+/** With `--prune`, the hosts of the playbook that are no members. */
+export function hostsToPrune(topology: Topology): readonly HostName[] {
+  return topology.prune
+    ? lockableHosts(topology).filter(host => !topology.registry?.hosts.includes(host))
+    : []
+}
+
+export const belongs: Fact<boolean> = {
+  name: 'registry.belongs',
+  about: 'Whether a host has a registry that runbook has set up for the playbook args {name}: true or false.',
+  scope: 'host',
+  probe: args => ({ argv: ['sh', '-c', belongsScript, 'runbook-registry-belongs', textArg(args, 'name')] }),
+  parse: ({ code, stdout }) => (code === 0 && /^(yes|no)\n$/.test(stdout) ? stdout === 'yes\n' : undefined),
+}
+
+export function askBelongs({ name }: Topology, host: HostName): Question<boolean> {
+  return ask(belongs, host, { name })
 }

@@ -1,11 +1,24 @@
+import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Pool } from '../loadBalancer/pools.ts'
 
-/** What stands behind the balancer: the port of every member. One that wants a login answers 401 and is well. */
-export function registryPools({ registry, loadBalancer, hosts }: Topology): readonly Pool[] {
+/** Port and scheme at which a member answers. */
+export interface Endpoint {
+  readonly port: number
+  readonly scheme: 'http' | 'https'
+}
+
+/**
+ * The pool of the members. A member that wants a login answers 401 and is well.
+ * @param endpoints of members that do not have the playbook's port and scheme yet
+ */
+export function registryPools(
+  { registry, loadBalancer, hosts }: Topology,
+  endpoints: ReadonlyMap<HostName, Endpoint> = new Map(),
+): readonly Pool[] {
   const front = loadBalancer?.registry
   if (!registry || !front) return []
-  const { port, certificates } = registry
+  const isPlain = registry.certificates === undefined
   return [
     {
       name: 'registry',
@@ -13,13 +26,12 @@ export function registryPools({ registry, loadBalancer, hosts }: Topology): read
       bind: front.bind,
       port: front.port,
       clientName: front.name,
-      servers: registry.hosts.map(host => ({
-        host,
-        address: hosts[host]?.address ?? host,
-        port,
-        checkPort: port,
-      })),
-      check: { path: '/v2/', answers: [200, 401], isPlain: certificates === undefined },
+      servers: registry.hosts.map(host => {
+        const { port = registry.port, scheme } = endpoints.get(host) ?? {}
+        const address = hosts[host]?.address ?? host
+        return { host, address, port, checkPort: port, ...(scheme && { scheme }) }
+      }),
+      check: { path: '/v2/', answers: [200, 401], isPlain },
     },
   ]
 }

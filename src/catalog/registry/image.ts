@@ -32,6 +32,6 @@ export function testImage(cluster: string, host: HostName): TestImage {
   return { tag: host.toLowerCase(), config, configDigest, manifest, digest: digestOf(manifest) }
 }
 
-function digestOf(text: string): string {
+export function digestOf(text: string): string {
   return `sha256:${createHash('sha256').update(text).digest('hex')}`
 }

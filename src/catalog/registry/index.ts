@@ -1,21 +1,36 @@
+import { askListener } from '../os/listener.ts'
 import type { Product } from '../product.ts'
+import { account, askAccount } from './account.ts'
+import { client, clientQuestions } from './client.ts'
 import { asksEngines, enginePages, missingEngines } from './containerRules.ts'
 import { askMember, facts } from './facts.ts'
-import { formerPages } from './former.ts'
+import { findings, pages } from './findings.ts'
+import { askBelongs, belongs, formerPages, hostsToPrune, unprunedMembers } from './former.ts'
 import { kinds } from './kinds.ts'
 import { model } from './model.ts'
 import { converge } from './plays/converge.ts'
 import { pages as rulePages, rules } from './rules.ts'
-import { findings, health, pages, status } from './status.ts'
+import { askRunning, running } from './running.ts'
+import { health, status } from './status.ts'
 
 /** The open registry, CNCF Distribution: members that are all alike, over one storage. */
 export const registry: Product = {
   name: 'registry',
   wanted: topology => topology.registry !== undefined,
-  facts,
+  facts: [...facts, running, account, belongs, client],
   asks: topology => {
     const { registry: spec } = topology
-    return [...(spec?.hosts.map(host => askMember(spec, host)) ?? []), ...asksEngines(topology)]
+    if (!spec) return []
+    return [
+      ...spec.hosts.flatMap(host => [
+        askMember(spec, host),
+        askRunning(spec, host),
+        askListener(host, spec.port),
+        askAccount(host, spec.uid),
+      ]),
+      ...hostsToPrune(topology).map(host => askBelongs(topology, host)),
+      ...asksEngines(topology),
+    ]
   },
   plays: { converge },
   quorums: () => [],
@@ -39,8 +54,13 @@ export const registry: Product = {
     })) ?? [],
   status,
   health,
+  reports: clientQuestions,
   rules,
-  findings: (topology, seen) => [...findings(topology, seen), ...missingEngines(topology, seen)],
+  findings: (topology, seen) => [
+    ...findings(topology, seen),
+    ...unprunedMembers(topology, seen),
+    ...missingEngines(topology, seen),
+  ],
   pages: [...rulePages, ...pages, ...formerPages, ...enginePages],
   kinds,
   model,

@@ -19,9 +19,9 @@ export const kinds: readonly KindPage[] = [
   {
     kind: 'registry.member',
     title: 'Configure, upgrade or start a member',
-    when: 'Its configuration, certificate, users or version are not as in the playbook, it does not run, or it does not see what the others store.',
-    does: 'Takes the host out of the balancer, writes its files, upgrades the package if needed, and restarts it. A registry that was a package comes back in a container where the playbook names an image, and the other way round. Then it pushes a test image without layers through this member (`runbook/check`), and pulls that of the member before it. The host goes back into the balancer only if both work.',
-    care: 'One member at a time. Open transfers get 60 seconds to end. A configuration that does not work stops the run at the first member; the others serve on as before.',
+    when: 'Its configuration, certificate, users, version or mount are not as in the playbook, it does not run, it does not see what the others store, the balancers send it no clients, or its last restart did not finish.',
+    does: "Makes the registry's user and group if their number is unknown there, and tries whether the storage takes a file. Takes the host out of the balancers, writes its files, upgrades the package or mounts the export anew if needed, and restarts it. A registry that was a package comes back in a container where the playbook names an image, and the other way round. Then it pushes a test image without layers through this member (`runbook/check`), and pulls that of the member before it. Only then the balancers learn its new port, if it has one, and send it clients.",
+    care: 'One member at a time: first those that serve nobody, and a working one only while another member serves. Open transfers get 120 seconds to end. A configuration that does not work stops the run at the first member, also when it is resumed; the others serve on as before.',
   },
   {
     kind: 'registry.close',
@@ -41,9 +41,9 @@ export const kinds: readonly KindPage[] = [
   {
     kind: 'registry.remove',
     title: 'Stop a member for good',
-    when: '`runbook reset`, on every member of an open registry.',
+    when: '`runbook reset`, on every member of an open registry; `runbook apply --prune`, on a host of the playbook that is no member any more.',
     does: 'Stops and disables the registry, and deletes the files that runbook wrote: its configuration, users, certificate, key and unit.',
-    care: 'Clients can neither push nor pull any more. Images stay, on shared storage and on the disks of the hosts; so do packages and mounts. `runbook apply` brings the registry back with them.',
+    care: 'After a reset clients can neither push nor pull. Images stay, on shared storage and on the disks of the hosts; so do packages and mounts. `runbook apply` brings the registry back with them.',
   },
   {
     kind: 'registry.trust',

@@ -6,8 +6,19 @@ import type { Estate, Model } from '../../twin/estate.ts'
 import { osOf } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { keepStore, storeOf } from '../storage/state.ts'
+import { client } from './modelClient.ts'
+import { hasAccount, hostModel } from './modelHost.ts'
 import { ownFiles, paths, UNIT } from './paths.ts'
-import { answerOf, filesNow, keepRunning, type ReadFiles, runningOn, storeName } from './state.ts'
+import {
+  answerOf,
+  filesNow,
+  isFull,
+  keepRunning,
+  NO_SPACE,
+  type ReadFiles,
+  runningOn,
+  storeName,
+} from './state.ts'
 
 /** How the twin's registries answer. */
 export const model: Model = (line, host, estate) => {
@@ -24,7 +35,10 @@ export const model: Model = (line, host, estate) => {
     }
   if (verb === 'member') return member(estate, host, Number(words[0]))
   if (verb === 'settings') return settings(estate, host)
-  if (verb === 'folder') return exit(0)
+  if (verb === 'running') return runningSettings(estate, host, line.stdin ?? '')
+  if (verb === 'client') return client(estate, host, words)
+  const onHost = hostModel(verb, words, host, estate)
+  if (onHost) return onHost
   if (verb === 'remove') return { tookMs: 2_000, finish: now => remove(now, host, words[0] ?? '') }
   if (verb === 'start') return start(estate, host)
   if (verb === 'users' || verb === 'set-users') return users(estate, host, verb, words, line.stdin ?? '')
@@ -89,6 +103,11 @@ function start(estate: Estate, host: string): Exit {
   if (estate.hosts[host]?.files[paths.unit]) services[UNIT] ??= { active: false, enabled: false }
   const unit = services[UNIT]
   if (!unit) return exit(1, '', `Failed to enable unit: Unit file ${UNIT}.service does not exist.\n`)
+  const uid = /^User=(\d+)$/m.exec(estate.hosts[host]?.files[paths.unit]?.content ?? '')?.[1]
+  if (uid !== undefined && !hasAccount(estate, host, uid)) {
+    unit.active = false
+    return exit(1, '', `${UNIT}.service: Control process exited, code=exited, status=217/USER\n`)
+  }
   unit.active = true
   unit.enabled = true
   keepRunning(estate, host)
@@ -121,6 +140,15 @@ function member(estate: Estate, host: string, port: number): Exit {
     0,
     `version=${version.replace(/-\d+$/, '')}\nloaded=${isLoaded ? 'yes' : 'no'}\nreadonly=${isReadOnly ? 'yes' : 'no'}\ncode=${answerOf(estate, host, port)}\n`,
   )
+}
+
+function runningSettings(estate: Estate, host: string, secretLines: string): Exit {
+  const { [paths.config]: config, [paths.secrets]: secrets = '' } = runningOn(estate, host) ?? {}
+  if (config === undefined) return exit(3)
+  const wanted = secretLines.split('\n').filter(line => line !== '')
+  const isSame = `${config}${secrets}`.split('\n').some(line => wanted.includes(line))
+  const lines = config.match(/^( {2}(addr|tls)| {4}(bucket|container|rootdirectory)): .*\n/gm) ?? []
+  return exit(0, `secret=${isSame ? 'same' : 'other'}\n${lines.join('')}`)
 }
 
 /** The version of the registry in a container; undefined: there is none. */
@@ -175,6 +203,7 @@ function image(estate: Estate, host: string, verb: string, words: readonly strin
   const store = storeOf(estate, name)
   if (verb === 'image') return exit(0, store.files[words[2] ?? ''] === undefined ? 'absent\n' : 'whole\n')
   if (config.includes('readonly: { enabled: true }')) return exit(22, '', 'Method not allowed\n405\n')
+  if (isFull(estate, name)) return exit(22, '', `${NO_SPACE}\n500\n`)
   const digest = `sha256:${createHash('sha256')
     .update(words[5] ?? '')
     .digest('hex')}`

@@ -11,6 +11,8 @@ export const paths = {
   tokenKeys: '/etc/docker/registry/token-keys.json',
   /** Of a registry in a container: the id of its image, and the version of the registry in it. */
   image: '/etc/docker/registry/image',
+  /** Exists from before a member leaves the balancer until it has proved itself and is back. */
+  unfinished: '/etc/docker/registry/restart-unfinished',
   unit: '/etc/systemd/system/docker-registry.service',
   /** Copies of all these, as the running registry has read them. */
   running: '/run/docker-registry',
@@ -30,6 +32,7 @@ export const ownFiles = [
   paths.tokenCertificates,
   paths.tokenKeys,
   paths.image,
+  paths.unfinished,
   paths.unit,
 ] as const
 

@@ -1,10 +1,22 @@
 import { dirname } from 'node:path'
+import type { Op, Value } from '../../plan/step.ts'
 import { APT } from '../os/apt.ts'
 import { copyOf, ownFiles, paths, UNIT } from './paths.ts'
 
 /** Shell texts for the registry, each named by the word that follows it in argv. */
 
 const folder = dirname(paths.config)
+
+/** The op that runs one of these scripts under the name `runbook-registry-NAME`. */
+export function scriptOp(
+  script: string,
+  name: string,
+  args: readonly string[] = [],
+  { timeoutSeconds = 60, stdin }: { readonly timeoutSeconds?: number; readonly stdin?: Value } = {},
+): Extract<Op, { exec: unknown }> {
+  const argv = ['sh', '-c', script, `runbook-registry-${name}`, ...args]
+  return { exec: { argv, ...(stdin !== undefined && { stdin }) }, timeoutSeconds }
+}
 
 /**
  * Words: VERSION. Installs or upgrades to the newest package whose version begins with these components. The package would start the registry
@@ -105,6 +117,27 @@ chown "$uid:$uid" "$folder" && can "$folder" && exit
 echo "runbook: user $uid cannot write to $folder" >&2
 exit 1`
 
+/** Arguments: FOLDER UID. Fails on a full or read-only storage, before the member leaves the balancer for a restart that could not be proved. */
+export const canStoreScript = `exec setpriv --reuid="$2" --regid="$2" --clear-groups sh -c '
+cd "$1/docker/registry/v2/repositories" 2>/dev/null || cd "$1" || exit
+file=.runbook-write-test.$(uname -n)
+trap "rm -f $file" EXIT
+dd if=/dev/zero of="$file" bs=4096 count=16 conv=fsync status=none' sh "$1"`
+
+export const beginRestartScript = `mkdir -p ${folder} && : >${paths.unfinished}`
+
+/** A unit that crashes and is restarted again and again looks active now and then. `restart` resets the counter [systemd 235, NRestarts]. */
+export const finishRestartScript = `restarts=$(systemctl show --property=NRestarts ${UNIT}.service | sed -n 's/^NRestarts=//p')
+if [ "\${restarts:-0}" != 0 ]; then
+  echo "runbook: the registry has crashed $restarts times since it was started; journalctl -u ${UNIT} says why" >&2
+  exit 1
+fi
+rm -f ${paths.unfinished}`
+
+/** NFS takes other options, or another export, only by a new mount. */
+export const unmountScript = `if systemctl is-active --quiet ${UNIT}.service; then systemctl stop ${UNIT}.service || exit; fi
+! grep -q ' ${paths.shared} ' /proc/self/mounts || umount ${paths.shared}`
+
 /** Reads unit files anew, and the registry its configuration. Open transfers get their time to end (\`draintimeout\`). */
 export const startScript = `systemctl daemon-reload && systemctl enable --quiet ${UNIT}.service && systemctl restart ${UNIT}.service`
 
@@ -146,6 +179,11 @@ for my $name (@names) {
 }
 close($out) && rename("$file.new", $file) or die "$file: $!\\n";
 ' "$@"`
+
+/** Read-only. Arguments: NAME. Whether this host has a registry that runbook has set up for NAME: 'yes' or 'no'. */
+export const belongsScript = `[ -e ${paths.unit} ] || { echo no; exit; }
+read -r first <${paths.unit} || exit
+case $first in "# Written by runbook for $1. "*) echo yes ;; *) echo no ;; esac`
 
 const request = `set -u
 own=$2://127.0.0.1:$1 base=/v2/runbook/check

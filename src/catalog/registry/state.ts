@@ -55,3 +55,14 @@ export function answerOf(estate: Estate, host: string, port: number): number {
   if (storageHost(estate, host).cutOff || storeOf(estate, store).down === true) return 503
   return config.includes('\nauth:\n') ? 401 : 200
 }
+
+/** Answer of Distribution 2.8.2 to a push into a full file system. */
+export const NO_SPACE =
+  '{"errors":[{"code":"UNKNOWN","message":"unknown error","detail":{"DriverName":"filesystem","Enclosed":{"Op":"write","Path":"/srv/docker-registry/docker/registry/v2/repositories/runbook/check/_uploads/0/startedat","Err":28}}}]}'
+
+/** A simulated store is full while it has a file of this name. */
+export const FILLER = 'filler'
+
+export function isFull(estate: Estate, store: string): boolean {
+  return storeOf(estate, store).files[FILLER] !== undefined
+}

@@ -1,32 +1,42 @@
+import { holds } from '../../plan/check.ts'
 import { answerTo, type Facts } from '../../plan/fact.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
 import { compareVersions } from '../../plan/version.ts'
-import type { Topology } from '../../playbook/topology.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import type { ProductHealth, StatusRow } from '../product.ts'
-import { askMember } from './facts.ts'
+import { clientRows, isStorageFull } from './client.ts'
+import { askMember, schemeOf } from './facts.ts'
+import { askRunning } from './running.ts'
+import { isRestartFinished } from './wanted.ts'
 
-/** One line a member. */
-export function status({ registry }: Topology, facts: Facts): readonly StatusRow[] {
+/** One row for each member, then what clients get. */
+export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const { registry } = topology
   if (!registry) return []
-  return registry.hosts.map(host => {
-    const row = { item: 'registry', host }
-    const seen = answerTo(askMember(registry, host), facts)
-    if (seen === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
-    if (seen === null) return { ...row, state: 'absent', detail: 'not installed' }
-    const { version, serves, code, readOnly, loaded } = seen
-    if (!serves)
-      return {
-        ...row,
-        state: 'degraded',
-        detail: `${version}: ${code === 0 ? 'does not answer' : `answers ${code}`}`,
-      }
-    if (readOnly) return { ...row, state: 'degraded', detail: `${version}: read-only, refuses pushes` }
-    if (!loaded) return { ...row, state: 'degraded', detail: `${version}: runs with older files` }
-    return { ...row, state: 'ok', detail: version }
-  })
+  return [...registry.hosts.map(host => memberRow(registry, facts, host)), ...clientRows(topology, facts)]
 }
 
-/** Any member can do everything, so one that serves is enough. */
+function memberRow(spec: RegistrySpec, facts: Facts, host: HostName): StatusRow {
+  const row = { item: 'registry', host }
+  const seen = answerTo(askMember(spec, host), facts)
+  if (seen === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
+  if (seen === null) return { ...row, state: 'absent', detail: 'not installed' }
+  const { version, serves, code, readOnly, loaded } = seen
+  const degraded = (why: string): StatusRow => ({ ...row, state: 'degraded', detail: `${version}: ${why}` })
+  const running = answerTo(askRunning(spec, host), facts)
+  if (running && (running.port !== spec.port || running.scheme !== schemeOf(spec)))
+    return degraded(
+      `${running.scheme} on port ${running.port}; the playbook says ${schemeOf(spec)} on ${spec.port}`,
+    )
+  if (!serves) return degraded(code === 0 ? 'does not answer' : `answers ${code}`)
+  if (readOnly) return degraded('read-only, refuses pushes')
+  if (running?.sameSecret === false) return degraded("runs with another secret than the playbook's")
+  if (!loaded) return degraded('runs with older files')
+  if (holds({ ...isRestartFinished(host), is: {} }, facts)) return degraded('its last restart did not finish')
+  return { ...row, state: 'ok', detail: version }
+}
+
+/** Healthy means that every member is well, and that a client can push and pull. */
 export function health(topology: Topology, facts: Facts): ProductHealth {
   const { registry } = topology
   if (!registry) throw new Error('the playbook wants no registry')
@@ -39,30 +49,11 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
   if (all('absent')) return { ...common, state: 'absent', verdict: ['not installed'] }
   if (rows.every(({ state }) => state === 'ok' || state === 'unknown'))
     return { ...common, state: 'unknown', verdict: ['could not tell'] }
-  return { ...common, state: 'degraded', verdict: ['degraded'] }
-}
-
-export const pages: readonly RulePage[] = [
-  {
-    code: 'RB1051',
-    severity: 'warning',
-    title: 'A registry is read-only',
-    why: 'Garbage is collected while all members refuse pushes. If that was interrupted, they go on refusing: pulls work, every push gets 405.',
-    fix: 'If a collection is running, let it end. Otherwise `runbook resume` finishes it, or apply has the members take pushes again.',
-  },
-]
-
-/** What the members say that a person should know. */
-export function findings({ registry }: Topology, facts: Facts): readonly Finding[] {
-  const closed = (registry?.hosts ?? []).filter(
-    host => registry && answerTo(askMember(registry, host), facts)?.readOnly,
-  )
-  return closed.map(host => ({
-    code: 'RB1051',
-    severity: 'warning',
-    path: ['registry'],
-    host,
-    message: `the registry on ${host} is read-only and refuses every push`,
-    help: 'unless a collection is running now, apply has it take pushes again',
-  }))
+  const recipe = 'make room in the storage: enlarge it, or delete images and run runbook collect FILE'
+  return {
+    ...common,
+    state: 'degraded',
+    verdict: ['degraded'],
+    ...(isStorageFull(topology, facts) && { recipe }),
+  }
 }

@@ -3,7 +3,7 @@ import { compile, questions } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
-import type { Json } from '../../../src/plan/step.ts'
+import type { FactRef, Json } from '../../../src/plan/step.ts'
 import { observe } from '../../../src/run/observe.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
@@ -45,7 +45,11 @@ export function stageOf(topology: Topology, estate: Estate = bareEstate(topology
 }
 
 /** What planning would see of the stage's estate. */
-export async function look(topology: Topology, stage: Stage): Promise<Facts> {
+export async function look(
+  topology: Topology,
+  stage: Stage,
+  also: (facts: Facts) => readonly FactRef[] = () => [],
+): Promise<Facts> {
   const estate = structuredClone(stage.estate)
   const clock = virtualClock(estate.clockMs)
   const connect = connectTwin(estate, stage.models, clock, { guardProbes: true })
@@ -61,9 +65,10 @@ export async function look(topology: Topology, stage: Stage): Promise<Facts> {
   const facts = new Map<string, Json>()
   const asked = new Set<string>()
   for (let round = 0; round < 4; round++) {
-    const open = questions(topology, products, compile(topology, '', products, facts)).filter(
-      ref => !asked.has(factKey(ref)),
-    )
+    const open = [
+      ...questions(topology, products, compile(topology, '', products, facts)),
+      ...also(facts),
+    ].filter(ref => !asked.has(factKey(ref)))
     if (open.length === 0) return facts
     for (const ref of open) asked.add(factKey(ref))
     const seen = await observe(open, world, openSessions(topology.hosts, connect))

@@ -1,3 +1,5 @@
+import { clientQuestions } from '../../../src/catalog/registry/client.ts'
+import { health, status } from '../../../src/catalog/registry/status.ts'
 import { preview } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
@@ -36,4 +38,10 @@ export async function apply(topology: Topology, before: Estate, secret = canary)
     failures: [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure.why]] : [])),
     estate: done.estate,
   }
+}
+
+/** The rows and the verdict that `status` gives of the registry. */
+export async function statusOf(topology: Topology, estate: Estate) {
+  const facts = await look(topology, stageOf(topology, estate), seen => clientQuestions(topology, seen))
+  return { rows: status(topology, facts), health: health(topology, facts) }
 }

@@ -8,14 +8,13 @@ import { registryConfig } from '../../../src/catalog/registry/config.ts'
 import { pulled } from '../../../src/catalog/registry/facts.ts'
 import { paths } from '../../../src/catalog/registry/paths.ts'
 import { pulledScript, pullScript } from '../../../src/catalog/registry/scripts.ts'
-import { status } from '../../../src/catalog/registry/status.ts'
 import { unitText } from '../../../src/catalog/registry/unit.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { drawFaults } from '../../../src/workflow/review/rehearsal.ts'
 import { look, planOf, stageOf } from '../dtr/onTwin.ts'
 import { bench } from '../sh.ts'
-import { apply, contained } from './applied.ts'
+import { apply, contained, statusOf } from './applied.ts'
 import { Members, missing } from './real.ts'
 
 const { asPackage, registry, inContainer } = contained()
@@ -30,11 +29,11 @@ describe('a registry in containers, on pretended hosts', () => {
   })
 
   it('comes from bare hosts in one apply, engines and all, and the next one has nothing to do', async () => {
-    const { did, facts } = await apply(inContainer, whole)
-    expect(did).toEqual([])
-    expect(status(inContainer, facts).map(({ state, detail }) => [state, detail])).toEqual(
-      registry.hosts.map(() => ['ok', '2.8.0']),
-    )
+    expect((await apply(inContainer, whole)).did).toEqual([])
+    expect((await statusOf(inContainer, whole)).rows.map(({ state, detail }) => [state, detail])).toEqual([
+      ...registry.hosts.map(() => ['ok', '2.8.0']),
+      ['ok', 'https://198.51.100.7:443: both work'],
+    ])
   })
 
   it('goes to the next version member by member, with its image there before', async () => {

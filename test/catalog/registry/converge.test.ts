@@ -3,11 +3,10 @@ import { findings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { bareEstate } from '../../../src/catalog/os/bareHost.ts'
 import { paths } from '../../../src/catalog/registry/paths.ts'
-import { health, status } from '../../../src/catalog/registry/status.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Estate } from '../../../src/twin/estate.ts'
 import { example, planOf } from '../dtr/onTwin.ts'
-import { apply } from './applied.ts'
+import { apply, statusOf } from './applied.ts'
 
 describe('the open registry on pretended hosts', () => {
   const topology = example('registry-ha')
@@ -21,18 +20,19 @@ describe('the open registry on pretended hosts', () => {
   })
 
   it('comes from bare hosts in one apply, and the next one has nothing to do', async () => {
-    const { did, facts } = await apply(topology, whole)
-    expect(did).toEqual([])
-    expect(status(topology, facts).map(({ host, state }) => [host, state])).toEqual([
-      ['r1', 'ok'],
-      ['r2', 'ok'],
-      ['r3', 'ok'],
+    expect((await apply(topology, whole)).did).toEqual([])
+    const { rows, health } = await statusOf(topology, whole)
+    expect(rows.map(({ item, host, state }) => [item, host, state])).toEqual([
+      ['registry', 'r1', 'ok'],
+      ['registry', 'r2', 'ok'],
+      ['registry', 'r3', 'ok'],
+      ['push and pull', 'r1', 'ok'],
     ])
-    expect(health(topology, facts)).toMatchObject({ state: 'healthy', wanted: '2.8' })
+    expect(health).toMatchObject({ state: 'healthy', wanted: '2.8' })
   })
 
   it('changes one member after the other, each out of both balancers meanwhile', async () => {
-    const other = { ...topology, registry: { ...registry, secret: { secret: 'env:NEW' } } }
+    const other = { ...topology, registry: { ...registry, users: { bob: { secret: 'env:BOB' } } } }
     const { did, failures, plan, estate } = await apply(other, whole)
     expect(failures).toEqual([])
     expect(did).toEqual(['registry.member@r1', 'registry.member@r2', 'registry.member@r3'])

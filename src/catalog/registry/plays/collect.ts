@@ -1,15 +1,16 @@
-import type { Change, Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
+import type { Change, Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { RegistrySpec } from '../../../playbook/topology.ts'
-import { putBack, takeOut } from '../../loadBalancer/bracket.ts'
 import { plain } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
 import { fileSays } from '../../steps/paths.ts'
 import { configFile } from '../config.ts'
 import { askMember } from '../facts.ts'
 import { copyOf, paths } from '../paths.ts'
-import { collectInContainerScript, collectScript, startScript } from '../scripts.ts'
+import { balancerOpsFor, isCovered, rolloutOrder } from '../rollout.ts'
+import { collectInContainerScript, collectScript } from '../scripts.ts'
 import { runWords } from '../unit.ts'
-import { member } from './converge.ts'
+import { isRestartFinished } from '../wanted.ts'
+import { COVERED_WITHIN_SECONDS, memberStep, outOfService, restartUntil } from './member.ts'
 
 const section = 'Garbage collection'
 /** Object stores with many images take hours. */
@@ -27,7 +28,7 @@ export const collect: Play = context => {
   if (!registry || first === undefined) return []
   const steps: Step[] = []
   const needs = (): readonly StepId[] => steps.slice(-1).map(step => step.id)
-  for (const host of registry.hosts)
+  for (const { host } of rolloutOrder(context.topology, registry, context.facts))
     steps.push(close(context, registry, host, steps.length === 0 ? context.after : needs()))
   steps.push(sweep(context, registry, first, needs()))
   return [...steps, ...open(context, registry, needs())]
@@ -38,7 +39,7 @@ export function open(context: Context, spec: RegistrySpec, after: readonly StepI
   let needs = after
   return spec.hosts.map((host, i) => {
     const step: Step = {
-      ...member(context, spec, host, spec.hosts[i - 1], needs),
+      ...memberStep(context, spec, { host, previous: spec.hosts[i - 1], order: [], needs }),
       title: `Have ${host} take pushes again`,
       section,
       undo: NOTHING,
@@ -56,42 +57,32 @@ export function isClosed(spec: RegistrySpec, host: HostName): Check {
 /** Has a member refuse pushes, while pulls go on. */
 export function close(context: Context, spec: RegistrySpec, host: HostName, needs: readonly StepId[]): Step {
   const { topology, facts } = context
-  const restart = ({ path, mode, content }: ReturnType<typeof configFile>): readonly Op[] => [
-    ...takeOut(topology, facts, host, ['registry']),
-    { write: path, content, mode },
-    {
-      exec: { argv: ['sh', '-c', startScript, 'runbook-registry-start'] },
-      timeoutSeconds: 150,
-    },
-  ]
-  const [shut, open] = [configFile(topology, spec, true), configFile(topology, spec)]
-  const isOpen: Check = { ...askMember(spec, host), is: { loaded: true, readOnly: false, serves: true } }
+  const order = rolloutOrder(topology, spec, facts)
+  const restart = (isReadOnly: boolean): Change => {
+    const { path, mode, content } = configFile(topology, spec, isReadOnly)
+    const balancers = balancerOpsFor(topology, spec, facts, order, host)
+    const answers = { ...askMember(spec, host), is: { loaded: true, readOnly: isReadOnly, serves: true } }
+    return {
+      run: outOfService(balancers, [{ write: path, content, mode }, ...restartUntil(answers)]),
+      goal: [fileSays({ path, mode }, content, host), answers, isRestartFinished(host)],
+      withinSeconds: 30,
+    }
+  }
+  const isOut = order.some(member => member.host === host && member.state === 'out')
+  const cover = isOut ? [] : isCovered(topology, spec, facts, order, host)
   return {
     ...plain,
+    ...restart(true),
     id: `registry.close@${host}`,
     kind: 'registry.close',
     title: `Have ${host} refuse pushes`,
     section,
     host,
     needs,
-    run: [
-      ...restart(shut),
-      { await: [isClosed(spec, host)], withinSeconds: 60 },
-      ...putBack(topology, facts, host, ['registry']),
-    ],
-    goal: [fileSays(shut, shut.content, host), isClosed(spec, host)],
-    withinSeconds: 30,
+    requires: cover.map(check => ({ ...check, withinSeconds: COVERED_WITHIN_SECONDS })),
     risk: 'interrupts',
     takes: { p50Seconds: 5, p90Seconds: 70 },
-    undo: {
-      run: [
-        ...restart(open),
-        { await: [isOpen], withinSeconds: 60 },
-        ...putBack(topology, facts, host, ['registry']),
-      ],
-      goal: [fileSays(open, open.content, host), isOpen],
-      withinSeconds: 30,
-    },
+    undo: restart(false),
   }
 }
 

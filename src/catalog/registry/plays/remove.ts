@@ -1,12 +1,46 @@
-import type { Step } from '../../../plan/step.ts'
+import { answerTo } from '../../../plan/fact.ts'
+import type { HostName, Step } from '../../../plan/step.ts'
+import { takeOut } from '../../loadBalancer/bracket.ts'
 import { plain } from '../../os/steps.ts'
-import type { Play } from '../../product.ts'
+import type { Context, Play } from '../../product.ts'
+import { folderOf } from '../config.ts'
+import { askBelongs, hostsToPrune, markedFormerMembers } from '../former.ts'
 import { copyOf, paths } from '../paths.ts'
-import { removeScript } from '../scripts.ts'
+import { removeScript, scriptOp } from '../scripts.ts'
 
 /** Members stop for good, all at once. Packages, mounts and images stay, wherever they are. */
-export const removeMembers: Play = ({ topology, after }) =>
-  (topology.registry?.hosts ?? []).map((host): Step => ({
+export const removeMembers: Play = context =>
+  (context.topology.registry?.hosts ?? []).map(host => removeStep(context, host))
+
+/** With `--prune`, stops the registry on hosts that are no members any more, and deletes their markers in the shared folder. */
+export const pruneMembers: Play = context => {
+  const { topology, facts } = context
+  const folder = folderOf(topology.storage)
+  const marked = markedFormerMembers(topology, facts)
+  const member = topology.registry?.hosts[0]
+  return hostsToPrune(topology).flatMap(host => {
+    const belongs = answerTo(askBelongs(topology, host), facts)
+    const isMarked = folder !== undefined && member !== undefined && marked.includes(host)
+    // A host that could not be asked may still run its registry.
+    if (belongs === undefined || (belongs !== true && !isMarked)) return []
+    const step = removeStep(context, host)
+    const marker = `${folder ?? ''}/.runbook-${topology.name}.${host}`
+    const stop = belongs
+      ? { run: [...takeOut(topology, facts, host, ['registry']), ...step.run], goal: step.goal }
+      : { run: [], goal: [] }
+    if (!isMarked) return [{ ...step, ...stop }]
+    return [
+      {
+        ...step,
+        run: [...stop.run, { ...scriptOp('rm -f "$1"', 'unmark', [marker]), on: member }],
+        goal: [...stop.goal, { fact: 'os.file', host: member, args: { path: marker }, is: null }],
+      },
+    ]
+  })
+}
+
+function removeStep({ topology, after }: Context, host: HostName): Step {
+  return {
     ...plain,
     id: `registry.remove@${host}`,
     kind: 'registry.remove',
@@ -14,13 +48,8 @@ export const removeMembers: Play = ({ topology, after }) =>
     section: 'Registry goes',
     host,
     needs: after,
-    run: [
-      {
-        exec: { argv: ['sh', '-c', removeScript, 'runbook-registry-remove', topology.name] },
-        timeoutSeconds: 150,
-      },
-    ],
-    // It has its copies for as long as it runs.
+    run: [scriptOp(removeScript, 'remove', [topology.name], { timeoutSeconds: 150 })],
+    // The copy of the configuration exists for as long as the registry runs.
     goal: [paths.unit, copyOf(paths.config)].map(path => ({
       fact: 'os.file',
       host,
@@ -30,4 +59,5 @@ export const removeMembers: Play = ({ topology, after }) =>
     risk: 'irreversible',
     withinSeconds: 10,
     takes: { p50Seconds: 3, p90Seconds: 90 },
-  }))
+  }
+}

@@ -1,0 +1,124 @@
+import { answerTo, type Facts } from '../../plan/fact.ts'
+import type { Check, HostName, Op } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { byWords, isCutOff, takeOut } from './bracket.ts'
+import { askBalancer, askHaproxy, askMembers, listed, serversAre } from './facts.ts'
+import { activate } from './plays/managed.ts'
+import { type ExternalSpec, type ManagedSpec, type Pool, pools } from './pools.ts'
+import { activeChecks, rendered } from './rendered.ts'
+import { haproxySet } from './scripts.ts'
+
+/** A pool at one moment of a rolling change: each server at the port that it has then. */
+export interface PoolState {
+  readonly pool: Pool
+  /** Servers that must get no clients. */
+  readonly drained: readonly HostName[]
+}
+
+/** The restart of one server, as the balancers see it. */
+export interface Restart {
+  readonly host: HostName
+  readonly before: PoolState
+  readonly after: PoolState
+}
+
+/** Ops around a restart. Balancers that do not run, or could not be asked, get none. */
+export interface BalancerOps {
+  readonly takeOut: readonly Op[]
+  /** Waits until the server gets clients, and only then drains the servers that must not serve beside it. */
+  readonly putBack: readonly Op[]
+  /** Checks that the server gets clients. */
+  readonly inService: readonly Check[]
+  /** The configurations that `putBack` activates; the next restart may replace them. */
+  readonly leaves: readonly Check[]
+}
+
+export function balancerOps(topology: Topology, facts: Facts, restart: Restart): BalancerOps {
+  const spec = topology.loadBalancer
+  if (spec === undefined) return NO_OPS
+  if (spec.kind === 'external') return externalOps(spec, facts, restart)
+  const running = spec.hosts.filter(on => answerTo(askBalancer(spec.kind, on), facts))
+  if (spec.kind === 'haproxy') return haproxyOps(topology, spec, facts, running, restart)
+  const { host, before, after } = restart
+  const without = render(topology, spec, { ...before, drained: [...before.drained, host] })
+  const whole = render(topology, spec, after)
+  return {
+    takeOut: running.flatMap(on => activate(without, on)),
+    putBack: running.flatMap(on => activate(whole, on)),
+    inService: [],
+    leaves: running.flatMap(on => activeChecks(on, spec, whole)),
+  }
+}
+
+export const NO_OPS: BalancerOps = { takeOut: [], putBack: [], inService: [], leaves: [] }
+
+function haproxyOps(
+  topology: Topology,
+  spec: ManagedSpec,
+  facts: Facts,
+  running: readonly HostName[],
+  restart: Restart,
+): BalancerOps {
+  const { host, before, after } = restart
+  const { pool } = after
+  const config = render(topology, spec, after)
+  const isMoving = JSON.stringify(before.pool.servers) !== JSON.stringify(pool.servers)
+  // A plain restart leaves other changes of the configuration to the balancer's own step.
+  const outdated = running.filter(on => {
+    const seen = answerTo(askHaproxy(on), facts)
+    return isMoving || (seen?.servers[pool.name]?.[host] !== 'up' && seen?.description !== config.description)
+  })
+  const setState = (state: 'ready' | 'drain', hosts: readonly HostName[]): readonly Op[] => {
+    const servers = hosts.map(name => `${pool.name}/${name}`)
+    const argv = ['sh', '-c', haproxySet, 'runbook-haproxy-set', state, ...servers]
+    return hosts.length === 0 ? [] : running.map(on => ({ exec: { argv }, timeoutSeconds: 30, on }))
+  }
+  const isUp = running
+    .filter(on => !isCutOff(spec.hosts, facts, on, pool.name))
+    .map(on => serversAre(on, [pool], 'up', host))
+  return {
+    takeOut: takeOut(topology, facts, host, [pool.product]),
+    putBack: [
+      ...outdated.flatMap(on => activate(config, on)),
+      ...setState('ready', [host]),
+      ...(isUp.length === 0 ? [] : [{ await: isUp, withinSeconds: 120 }]),
+      ...setState('drain', newlyDrained(restart)),
+    ],
+    inService: isUp,
+    leaves: outdated.flatMap(on => activeChecks(on, spec, config)),
+  }
+}
+
+function externalOps(spec: ExternalSpec, facts: Facts, restart: Restart): BalancerOps {
+  const { host, before, after } = restart
+  const { product } = after.pool
+  const members = answerTo(askMembers(spec, product), facts) ?? {}
+  // An empty balancer is filled by its own steps, once all members work.
+  if (Object.keys(members).length === 0) return NO_OPS
+  const command = (verb: 'add' | 'remove', { servers }: Pool, hosts: readonly HostName[]): readonly Op[] =>
+    servers
+      .filter(server => hosts.includes(server.host) && (verb === 'add' || members[server.host]))
+      .map(server =>
+        byWords(spec, verb, { product, address: server.address, port: server.port }, server.host),
+      )
+  const isListed = listed(spec, product, host)
+  return {
+    takeOut: command('remove', before.pool, [host]),
+    putBack: [
+      ...command('add', after.pool, [host]),
+      { await: [isListed], withinSeconds: 60 },
+      ...command('remove', after.pool, newlyDrained(restart)),
+    ],
+    inService: [isListed],
+    leaves: [],
+  }
+}
+
+function newlyDrained({ before, after }: Restart): readonly HostName[] {
+  return after.drained.filter(host => !before.drained.includes(host))
+}
+
+function render(topology: Topology, spec: ManagedSpec, { pool, drained }: PoolState) {
+  const all = pools(topology).map(planned => (planned.name === pool.name ? pool : planned))
+  return rendered(topology, spec, drained, all)
+}

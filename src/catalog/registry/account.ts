@@ -1,0 +1,38 @@
+import { ask, type Fact, type Question } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import { textArg } from '../os/text.ts'
+
+/**
+ * Arguments: UID. systemd starts a unit only as a user and a group that exist, also if the unit names them by number. Those that have the
+ * number already stay as they are.
+ */
+export const accountScript = `set -u
+uid=$1 name=registry-$1
+while getent passwd "$name" >/dev/null || getent group "$name" >/dev/null; do name=$name-x; done
+getent group "$uid" >/dev/null || groupadd --gid "$uid" "$name" || exit
+getent passwd "$uid" >/dev/null ||
+  useradd --uid "$uid" --gid "$uid" --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin --comment 'Docker registry' "$name"`
+
+export type Account = { readonly name: string; readonly hasShell: boolean }
+
+export const account: Fact<Account> = {
+  name: 'registry.account',
+  about:
+    'The user with the number args {uid}, as which the registry runs: null if there is none, or {name, hasShell}. Used only for findings.',
+  scope: 'host',
+  volatile: true,
+  probe: args => ({
+    argv: ['sh', '-c', 'exec getent passwd "$1"', 'runbook-registry-user', textArg(args, 'uid')],
+  }),
+  parse({ code, stdout }) {
+    // getent(1): 2 means that the key was not found.
+    if (code === 2) return null
+    const [name = '', ...fields] = stdout.trim().split(':')
+    if (code !== 0 || fields.length !== 6) return undefined
+    return { name, hasShell: !/(nologin|false)$/.test(fields.at(-1) ?? '') }
+  },
+}
+
+export function askAccount(host: HostName, uid: number): Question<Account> {
+  return ask(account, host, { uid })
+}

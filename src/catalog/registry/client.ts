@@ -1,0 +1,172 @@
+import { answerTo, ask, type Fact, type Facts, type Question } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import { endpoint } from '../loadBalancer/pools.ts'
+import { asItIs, fieldsOf, member, textArg } from '../os/text.ts'
+import type { StatusRow } from '../product.ts'
+import { askMember, loginOf, schemeOf, testerOf } from './facts.ts'
+import { digestOf, testImage } from './image.ts'
+import { askRunning } from './running.ts'
+
+/** Always the same layer is pushed, since a cancelled upload leaves files that Distribution 2.8 never purges. */
+const LAYER = 'runbook status'
+
+/**
+ * Arguments: URL NAME MANIFEST CONFIG (digests) PUSH [REALM SERVICE]; standard input: curl configuration with the login. Prints `pull=` and
+ * `push=`, each `ok` or the HTTP status and the answer. Each request has a connection of its own, so that a balancer may send it to another
+ * member. No tag or image changes. Nothing is pushed where the pull fails: a storage that has lost its images stays empty for a restore.
+ */
+export const clientScript = `set -u
+url=$1 name=$2 base=/v2/runbook/check
+login=$(cat)
+newline='
+'
+call() { # WANTED-STATUS CURL-ARGUMENT…
+  wanted=$1; shift
+  said=$(printf '%s\\n' "$login" | curl -sS -k --connect-timeout 3 --max-time 10 --config - -w '\\n%{http_code}' "$@" 2>&1)
+  status=\${said##*"$newline"} body=\${said%"$newline"*}
+  [ "$status" = "$wanted" ]
+}
+registry() { call "$@" -H "Host: $name"; }
+failure() { echo "$status $(printf %s "$body" | tr -d '\\r' | sed '/^HTTP\\//,/^$/d' | tr '\\n' ' ' | cut -c 1-600)"; }
+follow() {
+  upload=$(printf '%s\\n' "$body" | tr -d '\\r' | sed -n 's/^[Ll]ocation: *//p')
+  case $upload in http*://*) upload=/\${upload#*://*/} ;; esac
+}
+if [ $# -gt 5 ]; then
+  if ! call 200 --get --data-urlencode "service=$7" --data-urlencode scope=repository:runbook/check:pull,push "$6"; then
+    body="no token from $6"; echo "pull=$(failure)"; exit
+  fi
+  token=$(printf %s "$body" | tr -d '\\n' | sed -n 's/.*"\\(access_\\)\\{0,1\\}token" *: *"\\([^"]*\\)".*/\\2/p')
+  login="header = \\"Authorization: Bearer $token\\""
+fi
+if [ "$5" = no ]; then
+  if registry 200 "$url/v2/"; then echo pull=ok; else echo "pull=$(failure)"; fi
+  exit
+fi
+if registry 200 -H 'Accept: application/vnd.docker.distribution.manifest.v2+json' "$url$base/manifests/$3" &&
+  registry 200 -L "$url$base/blobs/$4"
+then echo pull=ok; else echo "pull=$(failure)"; exit; fi
+if registry 202 -D - -X POST "$url$base/blobs/uploads/" && follow &&
+  registry 202 -D - -X PATCH -H 'Content-Type: application/octet-stream' --data-binary '${LAYER}' "$url$upload" && follow &&
+  registry 201 -X PUT "$url$upload&digest=${digestOf(LAYER)}"
+then echo push=ok; else echo "push=$(failure)"; fi`
+
+/** 'ok', or the reason of a failure. `push` is absent where it was not tried. */
+type ClientResult = { readonly pull: string; readonly push?: string }
+
+export const client: Fact<ClientResult> = {
+  name: 'registry.client',
+  about:
+    "What a client gets at args {url}, asked by `status` alone: {pull, push}, each 'ok' or why it fails. It pulls the test image and pushes a layer of 14 bytes, always the same, to runbook/check.",
+  scope: 'cluster',
+  volatile: true,
+  probe: args => ({
+    argv: [
+      ...['sh', '-c', clientScript, 'runbook-registry-client'],
+      ...['url', 'name', 'manifest', 'config', 'push'].map(name => textArg(args, name)),
+      ...(member(args, 'realm') === undefined ? [] : [textArg(args, 'realm'), textArg(args, 'service')]),
+    ],
+    stdin: loginOf(args),
+  }),
+  parse({ code, stdout }, _, masked = asItIs) {
+    const seen = fieldsOf(masked(stdout))
+    const [pull, push] = [seen.get('pull'), seen.get('push')]
+    if (code !== 0 || pull === undefined) return undefined
+    return { pull: explainAnswer(pull), ...(push !== undefined && { push: explainAnswer(push) }) }
+  },
+}
+
+const STORAGE_FULL = 'the storage is full'
+
+/** The registry names an error of its file system by its number (errno.h). */
+const CAUSES: readonly (readonly [RegExp, string])[] = [
+  [/"Err":(28|122)\b|no space left|QuotaExceeded|StorageFull/i, STORAGE_FULL],
+  [/"Err":30\b/, 'the storage is mounted read-only'],
+  [/"Err":(1|13)\b/, "the registry's user may not write to the storage"],
+  [/BLOB_UPLOAD_INVALID/, 'the members disagree on the secret'],
+  [/BLOB_UPLOAD_UNKNOWN/, 'a member does not see the upload that another member has begun'],
+  [/(MANIFEST|BLOB|NAME)_UNKNOWN/, 'the test image is not in the storage'],
+  [/^40[13] (?!no token)/, "the playbook's login is refused"],
+  [/^405/, 'a member is read-only'],
+  [/^503/, 'a member does not reach its storage'],
+  [
+    /^000 curl: \((35|52|56)\)/,
+    'the connection is closed at once, as by a balancer without a member that is up',
+  ],
+]
+
+function explainAnswer(answer: string): string {
+  if (answer === 'ok') return answer
+  const status = answer.slice(0, 3)
+  const cause = CAUSES.find(([pattern]) => pattern.test(answer))?.[1] ?? answer.slice(4, 160).trim()
+  return status === '000' ? cause : `${cause} (HTTP ${status})`
+}
+
+/** The member that plays the client; undefined where the registry is on no host that answers. */
+function clientHost(spec: RegistrySpec, facts: Facts): HostName | undefined {
+  const installed = spec.hosts.filter(host => answerTo(askMember(spec, host), facts))
+  return installed.find(host => answerTo(askMember(spec, host), facts)?.serves) ?? installed[0]
+}
+
+/** The URLs at which clients arrive: the shared address, else each balancer, else the member itself. */
+function entrances(
+  { loadBalancer, hosts }: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+  from: HostName,
+): readonly string[] {
+  const { scheme, port } = answerTo(askRunning(spec, from), facts) ?? {
+    scheme: schemeOf(spec),
+    port: spec.port,
+  }
+  const front = loadBalancer?.registry
+  if (!front) return [`${scheme}://${endpoint('127.0.0.1', port)}`]
+  if (loadBalancer.kind === 'external') return [spec.externalUrl]
+  const own = ['*', '::', '0.0.0.0'].includes(front.bind)
+    ? loadBalancer.hosts.map(host => hosts[host]?.address ?? host)
+    : [front.bind]
+  return (loadBalancer.address ? [loadBalancer.address.ip] : own).map(
+    address => `${scheme}://${endpoint(address, front.port)}`,
+  )
+}
+
+export function clientQuestions(topology: Topology, facts: Facts): readonly Question<ClientResult>[] {
+  const { registry: spec } = topology
+  const host = spec && clientHost(spec, facts)
+  if (!spec || host === undefined) return []
+  const { digest, configDigest } = testImage(topology.name, host)
+  const tester = testerOf(spec)
+  return entrances(topology, spec, facts, host).map(url =>
+    ask(client, host, {
+      url,
+      name: new URL(spec.externalUrl).host,
+      manifest: digest,
+      config: configDigest,
+      push: spec.mirrorOf === undefined ? 'yes' : 'no',
+      ...(tester && { username: tester.username, password: { ...tester.password } }),
+      ...(spec.tokenServer && { realm: spec.tokenServer.realm, service: spec.tokenServer.service }),
+    }),
+  )
+}
+
+/** One row for each entrance. */
+export function clientRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  return clientQuestions(topology, facts).map(question => {
+    const row = { item: 'push and pull', host: question.host }
+    const url = textArg(question.args, 'url')
+    const seen = answerTo(question, facts)
+    if (!seen) return { ...row, state: 'unknown', detail: `${url}: could not tell` }
+    const { pull, push } = seen
+    if (pull !== 'ok') return { ...row, state: 'degraded', detail: `${url}: pull fails: ${pull}` }
+    if (push === undefined) return { ...row, state: 'ok', detail: `${url}: the mirror answers` }
+    if (push === 'ok') return { ...row, state: 'ok', detail: `${url}: both work` }
+    return { ...row, state: 'degraded', detail: `${url}: pull works; push fails: ${push}` }
+  })
+}
+
+export function isStorageFull(topology: Topology, facts: Facts): boolean {
+  return clientQuestions(topology, facts).some(question =>
+    answerTo(question, facts)?.push?.startsWith(STORAGE_FULL),
+  )
+}

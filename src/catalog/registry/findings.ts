@@ -1,0 +1,198 @@
+import { holds } from '../../plan/check.ts'
+import { answerTo, type Facts } from '../../plan/fact.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import { settle } from '../accept.ts'
+import { askListener, describeListener } from '../os/listener.ts'
+import { seesMarks } from '../storage/facts.ts'
+import { directTarget } from '../storage/target.ts'
+import { askAccount } from './account.ts'
+import { askMember, schemeOf, usersAre } from './facts.ts'
+import { nfsMount } from './mount.ts'
+import { UNIT } from './paths.ts'
+import { RESTART_SECONDS } from './plays/member.ts'
+import { isIncompatible, type MemberState, rolloutOrder, wantedStorage } from './rollout.ts'
+import { askRunning } from './running.ts'
+
+export const pages: readonly RulePage[] = [
+  {
+    code: 'RB1051',
+    severity: 'warning',
+    title: 'A registry is read-only',
+    why: 'Garbage is collected while all members refuse pushes. If that was interrupted, they go on refusing: pulls work, every push gets 405.',
+    fix: 'If a collection is running, let it end. Otherwise `runbook resume` finishes it, or apply has the members take pushes again.',
+  },
+  {
+    code: 'RB1055',
+    severity: 'error',
+    title: "Another program has the registry's port",
+    why: 'The registry could not start, and clients would be sent to the other program. If that is an older registry, it answers with other images and other users.',
+    fix: 'Stop the other program for good, or give the registry another `port`.',
+  },
+  {
+    code: 'RB1056',
+    severity: 'warning',
+    title: "The registry's uid belongs to a person",
+    why: "The registry runs as the user with the number `uid`. Whoever can log in as that user can read the registry's key and secrets, and change its images.",
+    fix: 'Choose a `uid` that no member uses. Images that are stored already have to be given to the new number.',
+    acceptable: true,
+  },
+  {
+    code: 'RB1057',
+    severity: 'error',
+    title: 'The registry would move to a storage without its images',
+    why: 'The members serve from another storage than the playbook names, and `apply` copies no images. Clients would find an empty registry.',
+    fix: 'Stop pushes and copy all of the old storage, with owners and with the files `.runbook-*`, then apply. Where there are no such files, or the registry shall begin empty, accept this finding.',
+    acceptable: true,
+  },
+  {
+    code: 'RB1058',
+    severity: 'warning',
+    title: 'Clients will notice this change',
+    why: "Most changes restart one member at a time behind the balancer, and no request fails. Members with another secret, scheme or storage cannot serve side by side, so the balancer switches all clients to the first changed member. Without a balancer of the playbook's, or with a single member, nothing hides a restart.",
+    fix: 'Choose a quiet time. A push that failed can be repeated; no image that was acknowledged is lost.',
+    acceptable: true,
+  },
+]
+
+/** Findings over what was seen on the members. */
+export function findings(topology: Topology, facts: Facts): readonly Finding[] {
+  const { registry: spec } = topology
+  if (!spec) return []
+  const order = rolloutOrder(topology, spec, facts)
+  return settle(topology, pages, [
+    ...spec.hosts.flatMap(host => [
+      ...readOnlyMember(spec, facts, host),
+      ...takenPort(spec, facts, host),
+      ...personalAccount(spec, facts, host),
+    ]),
+    ...imagesLeftBehind(topology, spec, facts, order),
+    ...describeInterruptions(topology, spec, facts, order).map((message): Finding => ({
+      code: 'RB1058',
+      severity: 'warning',
+      path: ['registry'],
+      message,
+    })),
+  ])
+}
+
+function readOnlyMember(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+  if (!answerTo(askMember(spec, host), facts)?.readOnly) return []
+  return [
+    {
+      code: 'RB1051',
+      severity: 'warning',
+      path: ['registry'],
+      host,
+      message: `the registry on ${host} is read-only and refuses every push`,
+      help: 'unless a collection is running now, apply has it take pushes again',
+    },
+  ]
+}
+
+function takenPort(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+  const listener = answerTo(askListener(host, spec.port), facts)
+  if (!listener || listener.unit === UNIT) return []
+  // A container of ours is not in the unit's control group.
+  const isOurs =
+    answerTo(askRunning(spec, host), facts)?.port === spec.port && listener.program.includes('registry')
+  if (isOurs) return []
+  return [
+    {
+      code: 'RB1055',
+      severity: 'error',
+      path: ['registry', 'port'],
+      host,
+      message: `port ${spec.port} on ${host} is taken by ${describeListener(listener)}`,
+      help: `stop that program for good (ss -ltnp and docker ps on ${host} show it), or write another 'port' under 'registry'`,
+    },
+  ]
+}
+
+function personalAccount({ uid }: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+  const account = answerTo(askAccount(host, uid), facts)
+  if (uid === 0 || !account?.hasShell) return []
+  return [
+    {
+      code: 'RB1056',
+      severity: 'warning',
+      path: ['registry', 'uid'],
+      host,
+      message: `uid ${uid} on ${host} is the user '${account.name}', who could read the registry's key and change its images`,
+      help: "write a 'uid' under 'registry' that no member uses",
+    },
+  ]
+}
+
+function imagesLeftBehind(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+  order: readonly MemberState[],
+): readonly Finding[] {
+  const moving = order.find(({ oldStorage }) => oldStorage !== undefined)
+  if (moving?.oldStorage === undefined) return []
+  const { host, oldStorage } = moving
+  const target = directTarget(topology.storage)
+  const isCopied = target !== undefined && holds(seesMarks(topology, target, host, [host]), facts)
+  if (isCopied) return []
+  return [
+    {
+      code: 'RB1057',
+      severity: 'error',
+      path: ['storage'],
+      host,
+      message: `${host} serves images from ${oldStorage}, and nothing shows that they were copied to ${nfsMount(topology, host)?.source ?? wantedStorage(topology, spec)}`,
+      help: "put 'storage' back as it was; or copy the images first, then accept RB1057 (runbook explain accept)",
+    },
+  ]
+}
+
+/** Which requests of clients fail during the rolling change, and for how long. */
+function describeInterruptions(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+  order: readonly MemberState[],
+): readonly string[] {
+  const serving = order.filter(({ state }) => state === 'serving')
+  const [last] = serving.slice(-1)
+  if (last === undefined) return []
+  const duration = `about ${serving.length * RESTART_SECONDS} s`
+  if (order.length === 1)
+    return [`${last.host} is the only member: pushes and pulls fail while it restarts, ${duration}`]
+  if (topology.loadBalancer?.registry === undefined)
+    return [
+      `no balancer of the playbook takes members out: requests to a member fail while it restarts, ${duration} in all`,
+    ]
+  const first = order.find(({ state }) => state !== 'done')?.host ?? last.host
+  const incompatible = serving.filter(member => isIncompatible(spec, member))
+  const oldScheme = incompatible
+    .map(member => member.oldEndpoint?.scheme)
+    .find(scheme => scheme && scheme !== schemeOf(spec))
+  const when = `when ${first} is back, after about ${RESTART_SECONDS} s`
+  const { users } = spec
+  return [
+    ...(oldScheme
+      ? [
+          `clients must change from ${oldScheme} to ${schemeOf(spec)} ${when}: from then on every push and pull by ${oldScheme} fails`,
+        ]
+      : []),
+    ...(incompatible.some(member => member.hasOldSecret)
+      ? [
+          `the secret changes: all clients are switched ${when}; pushes under way are refused once, for up to ${duration}, and pulls go on`,
+        ]
+      : []),
+    ...(incompatible.some(member => member.oldStorage !== undefined)
+      ? [
+          `the storage changes: all clients are switched ${when}; images pushed until then stay in the old storage`,
+        ]
+      : []),
+    ...(users && serving.some(({ host }) => answerTo(usersAre(host, users), facts) === 'other')
+      ? [
+          `users change: for ${duration} a new, changed or removed login works on some members only; other logins notice nothing`,
+        ]
+      : []),
+  ]
+}

@@ -1,0 +1,25 @@
+import { holds } from '../../plan/check.ts'
+import { answerTo, type Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { member } from '../os/text.ts'
+import { mounted } from '../steps/mount.ts'
+import { nfsParts } from '../storage/target.ts'
+import { paths } from './paths.ts'
+
+/** The mount of the playbook's NFS export on a member; undefined for other kinds of storage. */
+export function nfsMount({ storage }: Topology, host: HostName) {
+  const parts = storage.kind === 'nfs' ? nfsParts(storage.url) : undefined
+  if (storage.kind !== 'nfs' || !parts) return undefined
+  const source = `${parts.server}:${parts.export}`
+  const options = storage.options ?? 'defaults'
+  return { source, change: mounted(host, { path: paths.shared, source, type: 'nfs', options }) }
+}
+
+/** The export that a member has mounted now, if that mount differs from the playbook's, be it only in its options. */
+export function outdatedExport(topology: Topology, facts: Facts, host: HostName): string | undefined {
+  const [check] = nfsMount(topology, host)?.change.goal ?? []
+  if (check === undefined || holds(check, facts)) return undefined
+  const source = member(member(answerTo(check, facts), 'now'), 'source')
+  return typeof source === 'string' ? source : undefined
+}

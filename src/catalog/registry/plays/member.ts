@@ -1,0 +1,155 @@
+import { answerTo } from '../../../plan/fact.ts'
+import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
+import { login } from '../../dtr/facts.ts'
+import { isInService } from '../../loadBalancer/bracket.ts'
+import type { BalancerOps } from '../../loadBalancer/rolling.ts'
+import { plain } from '../../os/steps.ts'
+import type { Context } from '../../product.ts'
+import { accountScript } from '../account.ts'
+import { folderOf } from '../config.ts'
+import { askMember, passwords, schemeOf, sees, testerOf } from '../facts.ts'
+import { testImage } from '../image.ts'
+import { nfsMount, outdatedExport } from '../mount.ts'
+import { paths } from '../paths.ts'
+import { balancerOpsFor, isCovered, isIncompatible, type MemberState } from '../rollout.ts'
+import {
+  beginRestartScript,
+  canStoreScript,
+  finishRestartScript,
+  folderScript,
+  installScript,
+  pushByTokenScript,
+  pushScript,
+  scriptOp,
+  setUsersScript,
+  startScript,
+  unmountScript,
+} from '../scripts.ts'
+import { answersAsWanted, memberChecks, memberFiles } from '../wanted.ts'
+
+/** A member's turn in a rolling change. */
+export interface Turn {
+  readonly host: HostName
+  /** The member whose turn was before. Its test image has to come through this member. */
+  readonly previous: HostName | undefined
+  /** As `balancerOpsFor` takes it. */
+  readonly order: readonly MemberState[]
+  readonly needs: readonly StepId[]
+}
+
+/** A member that has just been put back is seen as up after a few health checks. */
+export const COVERED_WITHIN_SECONDS = 30
+
+/** Restarts a member as the playbook says. It gets clients again only when a push through it has worked and it sees the others' images. */
+export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): Step {
+  const { topology, facts } = context
+  const { host, previous, order, needs } = turn
+  const own = order.find(member => member.host === host)
+  const balancers = balancerOpsFor(topology, spec, facts, order, host)
+  const isMirror = spec.mirrorOf !== undefined
+  const seesPrevious = previous === undefined || isMirror ? [] : [sees(topology, spec, host, previous)]
+  const remount = outdatedExport(topology, facts, host) && nfsMount(topology, host)?.change
+  const cover = own?.state === 'serving' ? isCovered(topology, spec, facts, order, host) : []
+  const isFelt = own?.state === 'serving' && (cover.length === 0 || isIncompatible(spec, own))
+  return {
+    ...plain,
+    id: `registry.member@${host}`,
+    kind: 'registry.member',
+    title: `Have ${host} serve the registry`,
+    section: 'Registry',
+    host,
+    needs,
+    requires: cover.map(check => ({ ...check, withinSeconds: COVERED_WITHIN_SECONDS })),
+    run: [
+      ...(spec.image === undefined ? [scriptOp(accountScript, 'account', [String(spec.uid)])] : []),
+      ...(remount ? [] : prepareFolder(topology, spec)),
+      ...outOfService(balancers, [
+        ...(remount
+          ? [
+              scriptOp(unmountScript, 'unmount', [], { timeoutSeconds: 150 }),
+              ...remount.run,
+              ...prepareFolder(topology, spec),
+            ]
+          : []),
+        ...installFiles(context, spec, host),
+        ...restartUntil(answersAsWanted(spec, host)),
+        ...(isMirror ? [] : [pushTestImage(topology, spec, host)]),
+        // A client of a network file system may hold an old listing for up to a minute.
+        ...(seesPrevious.length === 0 ? [] : [{ await: seesPrevious, withinSeconds: 90 }]),
+      ]),
+    ],
+    goal: [
+      ...(remount ? remount.goal : []),
+      ...memberChecks(topology, spec, host),
+      ...seesPrevious,
+      ...(own?.state === 'done' ? isInService(topology, facts, host, ['registry']) : balancers.inService),
+    ],
+    ...(own?.state !== 'done' && balancers.leaves.length > 0 && { leaves: balancers.leaves }),
+    ...(isFelt && { risk: 'interrupts' }),
+    withinSeconds: 30,
+    takes: { p50Seconds: RESTART_SECONDS, p90Seconds: 90 },
+  }
+}
+
+/** Typical time of one member's turn. */
+export const RESTART_SECONDS = 8
+
+/**
+ * Does `work` while the member gets no clients. A file on the host marks the restart as unfinished until the member is back, so that no later
+ * run takes a member for done that has its new files and never proved itself.
+ */
+export function outOfService({ takeOut, putBack }: BalancerOps, work: readonly Op[]): readonly Op[] {
+  return [
+    scriptOp(beginRestartScript, 'begin'),
+    ...takeOut,
+    ...work,
+    ...putBack,
+    scriptOp(finishRestartScript, 'finish'),
+  ]
+}
+
+export function restartUntil(answers: Check): readonly Op[] {
+  return [
+    scriptOp(startScript, 'start', [], { timeoutSeconds: 150 }),
+    { await: [answers], withinSeconds: 60 },
+  ]
+}
+
+export function installOp(version: string): Op {
+  return scriptOp(installScript, 'install', [version], { timeoutSeconds: 1200 })
+}
+
+function prepareFolder({ storage }: Topology, { uid }: RegistrySpec): readonly Op[] {
+  const folder = folderOf(storage)
+  if (folder === undefined) return []
+  const args = [folder, String(uid)]
+  return [scriptOp(folderScript, 'folder', args), scriptOp(canStoreScript, 'can-store', args)]
+}
+
+function installFiles({ topology, facts }: Context, spec: RegistrySpec, host: HostName): readonly Op[] {
+  const { users, version, image } = spec
+  const isOtherVersion = answerTo(askMember(spec, host), facts)?.asWanted === false
+  return [
+    ...(isOtherVersion && image === undefined ? [installOp(version)] : []),
+    ...memberFiles(topology, spec, host).map(({ path, mode, content }) => ({ write: path, content, mode })),
+    ...(users === undefined
+      ? []
+      : [
+          scriptOp(setUsersScript, 'set-users', [paths.users, ...Object.keys(users)], {
+            stdin: passwords(users),
+          }),
+        ]),
+  ]
+}
+
+function pushTestImage(topology: Topology, spec: RegistrySpec, host: HostName): Op {
+  const { tag, config, configDigest, manifest } = testImage(topology.name, host)
+  const { tokenServer } = spec
+  const tester = testerOf(spec)
+  const args = [String(spec.port), schemeOf(spec), tag, config, configDigest, manifest]
+  const options = { stdin: tester ? login(tester.username, tester.password) : '', timeoutSeconds: 120 }
+  return tokenServer
+    ? scriptOp(pushByTokenScript, 'push', [...args, tokenServer.realm, tokenServer.service], options)
+    : scriptOp(pushScript, 'push', args, options)
+}

@@ -1,0 +1,70 @@
+import { ask, type Fact, type Question } from '../../plan/fact.ts'
+import type { HostName, Value } from '../../plan/step.ts'
+import type { RegistrySpec } from '../../playbook/topology.ts'
+import { member as memberOf } from '../os/text.ts'
+import { copyOf, paths } from './paths.ts'
+
+/** The settings of a running member that clients, balancers and the other members depend on. */
+export type RunningSettings = {
+  readonly port: number
+  readonly scheme: 'http' | 'https'
+  /** It signs uploads with the playbook's secret. */
+  readonly sameSecret: boolean
+  /** Folder, bucket or container of its images, as `storageLocation` spells it. */
+  readonly storage: string
+}
+
+const LOCATION_KEYS = 'bucket|container|rootdirectory'
+
+/** Read-only. Standard input: the lines that the secret may stand in. Exit 3: no registry of runbook's runs. */
+export const runningScript = `config=${copyOf(paths.config)}
+[ ! -d ${paths.running} ] || [ -x ${paths.running} ] || exit 1
+[ -e "$config" ] || exit 3
+if grep -qsFx -f - "$config" ${copyOf(paths.secrets)}; then echo secret=same; else echo secret=other; fi
+grep -E '^(  (addr|tls)|    (${LOCATION_KEYS})): ' "$config"`
+
+export const running: Fact<RunningSettings> = {
+  name: 'registry.running',
+  subject: (_, host) => `the running registry on ${host}`,
+  about:
+    'The settings that the registry on a host has started with, args {secret}: null if none runs that runbook has set up, or {port, scheme, sameSecret, storage}.',
+  scope: 'host',
+  probe: args => ({
+    argv: ['sh', '-c', runningScript, 'runbook-registry-running'],
+    stdin: secretLines(memberOf(args, 'secret') as RegistrySpec['secret']),
+  }),
+  parse({ code, stdout }) {
+    if (code === 3) return null
+    const port = /^ {2}addr: '.*:(\d+)'$/m.exec(stdout)?.[1]
+    if (code !== 0 || port === undefined) return undefined
+    return {
+      port: Number(port),
+      scheme: /^ {2}tls: /m.test(stdout) ? 'https' : 'http',
+      sameSecret: stdout.startsWith('secret=same\n'),
+      storage: storageLocation(stdout),
+    }
+  },
+}
+
+/** The secret as a variable, as a variable of versions that quoted it only once, and in the configuration of a container. */
+function secretLines(secret: RegistrySpec['secret']): Value {
+  const quoted = { json: secret }
+  return {
+    join: [
+      ...['REGISTRY_HTTP_SECRET=', { json: quoted }, '\n'],
+      ...['REGISTRY_HTTP_SECRET=', quoted, '\n'],
+      ...['  secret: ', quoted, '\n'],
+    ],
+  }
+}
+
+/** Where a configuration keeps its images: 'bucket "images", rootdirectory "a"'. An endpoint is left out, since one store may have many names. */
+export function storageLocation(config: string): string {
+  return [...config.matchAll(new RegExp(`^ {4}(${LOCATION_KEYS}): "(.*?)/*"$`, 'gm'))]
+    .map(([, key = '', value = '']) => `${key} "${value}"`)
+    .join(', ')
+}
+
+export function askRunning({ secret }: RegistrySpec, host: HostName): Question<RunningSettings> {
+  return ask(running, host, { secret: { ...secret } })
+}
