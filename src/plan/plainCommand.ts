@@ -35,6 +35,9 @@ const writers: { readonly [program: string]: number } = {
   touch: 0,
 }
 
+/** Folders in which any program may change any file. */
+export const VOLATILE_FOLDERS = ['/run', '/tmp', '/var/tmp', '/proc', '/dev']
+
 /** Links that every distribution has. */
 const links = [
   [/^\/var\/run(?=\/|$)/, '/run'],

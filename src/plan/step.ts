@@ -198,6 +198,24 @@ export interface Change {
 
 export type Risk = 'none' | 'interrupts' | 'irreversible'
 
+/** The changes that a step may make on its host. Plans use them to predict later steps. Empty: the step changes nothing. */
+export interface Touches {
+  /** The step brings the paths of its goal into the state that the goal describes. */
+  readonly goalPaths?: true
+  /** Other files and folders that it may change, with everything in them. */
+  readonly paths?: readonly string[]
+  /** Facts whose answers it may change, for all arguments. */
+  readonly facts?: readonly string[]
+  /** Names of packages or accounts. Any check that mentions one may change. */
+  readonly names?: readonly string[]
+  /** It may bring files, packages and accounts that the plan cannot list. */
+  readonly addsUnknown?: true
+  /** It starts or stops programs, which open ports and write their own files anywhere but in the folders of `spare`. */
+  readonly programs?: { readonly spare: readonly string[] }
+  /** It runs commands of the playbook, which may change whatever their text names. */
+  readonly commands?: true
+}
+
 /** A Hoare triple as data: where `requires` holds, `run` makes `goal` hold; meanwhile `during` holds. */
 export interface Step extends Change {
   readonly id: StepId
@@ -213,6 +231,8 @@ export interface Step extends Change {
   readonly risk: Risk
   /** The step is irreversible because of what it deletes, and the playbook does not say so. No backup of a product covers that data. */
   readonly inferredRisk?: true
+  /** Absent: a step of the playbook may change anything, and a step of a product keeps to its own files. */
+  readonly touches?: Touches
   /** May `run` be repeated when nobody knows how far it got? */
   readonly inDoubt: 'repeat' | 'ask'
   /** How often `run` is begun again after it has failed. Absent: never. */

@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../src/catalog/steps/tools.ts'
-import { effectsOf, influence } from '../../src/plan/influence.ts'
+import { effectsOf } from '../../src/plan/effects.ts'
+import { influence } from '../../src/plan/influence.ts'
 import type { Step } from '../../src/plan/step.ts'
 import type { ActionSpec } from '../../src/playbook/steps.ts'
 import { made } from '../catalog/steps/toy.ts'
@@ -54,6 +55,8 @@ const pkg = (name: string, state: 'present' | 'absent' = 'present'): ActionSpec 
 const user = (name: string): ActionSpec => ({ kind: 'user', name, state: 'present', system: false })
 const group = (name: string): ActionSpec => ({ kind: 'group', name, state: 'present', system: false })
 const sysctl: ActionSpec = { kind: 'sysctl', name: 'vm.swappiness', value: 10 }
+const hostname: ActionSpec = { kind: 'system', hostname: 'web-1' }
+const timezone: ActionSpec = { kind: 'system', timezone: 'UTC' }
 const reboot: ActionSpec = { kind: 'reboot', withinSeconds: 600 }
 const pause: ActionSpec = { kind: 'pause', message: 'Go on?', always: false }
 const port: ActionSpec = { kind: 'waitFor', port: 80, withinSeconds: 9 }
@@ -169,10 +172,32 @@ describe('what a step does to the answer of a later question', () => {
     ['a parameter, to who reads it', sysctl, unless('cat /proc/sys/vm/swappiness'), 'may'],
     ['a mount, to what lies below', mount, file('/mnt/a/b'), 'may'],
     ['a mount, to what lies beside', mount, file('/mnt/b'), 'none'],
+    ['a mount, to a line of fstab', mount, line('/etc/fstab', 'b'), 'may'],
+    ['a line of fstab, to a mount', line('/etc/fstab', 'b'), mount, 'may'],
+    ['a host name, to a command that reads it', hostname, unless('grep -qx old /etc/hostname'), 'may'],
+    ['a host name, to its file', hostname, file('/etc/hostname'), 'may'],
+    ['a host name, to other files', hostname, unless('cat /etc/timezone'), 'none'],
+    ['a file, to the host name in it', file('/etc/hostname'), hostname, 'may'],
+    [
+      'a command, to the time zone that it links',
+      run('ln -sf /usr/share/zoneinfo/CET /etc/localtime'),
+      timezone,
+      'may',
+    ],
+    ['a time zone, to a command that reads it', timezone, unless('readlink /etc/localtime'), 'may'],
+    ['a package source, to the package lists', source, unless('ls /var/lib/apt/lists'), 'may'],
+    ['a user, to a file in the home folder', user('a'), line('/home/a/.ssh/authorized_keys', 'b'), 'may'],
+    ['a user, to another one', user('a'), user('b'), 'none'],
     ['a question to a person, to anything', pause, unless('uptime'), 'none'],
     ['a wait, to anything', port, unless('uptime'), 'none'],
   ])('%s', (_, earlier, later, expected) => {
     expect(does(earlier, later)).toBe(expected)
+  })
+
+  it('a step that does not say what it touches, to anything', () => {
+    const { touches: _, ...undeclared } = { ...made(file('/etc/a')), kind: 'step.future' }
+    for (const later of [file('/srv/b'), unless('cat /etc/b'), service('b'), pkg('b'), port])
+      expect(does(undeclared, later)).toBe('may')
   })
 
   it('a package source, to what can be upgraded', () => {
@@ -182,8 +207,10 @@ describe('what a step does to the answer of a later question', () => {
   })
 
   it('a step of a product, to what commands ask, but to no file of others', () => {
-    const upgrade: Step = { ...made(run('engine upgrade')), kind: 'engine.upgrade', id: 'engine.upgrade@m1' }
+    const { touches: _, ...command } = made(run('engine upgrade'))
+    const upgrade: Step = { ...command, kind: 'engine.upgrade', id: 'engine.upgrade@m1' }
     expect(does(upgrade, unless('engine version'))).toBe('may')
+    expect(does(upgrade, unless('test -x /usr/bin/engine'))).toBe('may')
     expect(does(upgrade, file('/etc/a'))).toBe('none')
     const note = run('mkdir -p /var/lib/a && echo m1 > /var/lib/a/b', {
       goal: { argv: ['cat', '/var/lib/a/b'] },

@@ -1,8 +1,9 @@
 import type { Exit, Fact, Facts } from '../../plan/fact.ts'
 import type { KindPage } from '../../plan/kind.ts'
-import type { Change, HostName, Need, Risk, Step } from '../../plan/step.ts'
+import type { Change, HostName, Need, Risk, Step, Touches } from '../../plan/step.ts'
 import type { Line } from '../../hosts/session.ts'
 import type { Estate, Model } from '../../twin/estate.ts'
+import { member } from '../os/text.ts'
 import type { Mistake } from './mistake.ts'
 import type { Due } from './onChange.ts'
 import type { Put } from './puts.ts'
@@ -28,6 +29,8 @@ export interface Deed extends Change {
   readonly requires?: readonly Need[]
   readonly risk?: Risk
   readonly undo?: Change
+  /** Set by `deedOf`, from `Action.touches`. */
+  readonly touches?: Touches
   /** Nothing tells whether it is needed, so it runs every time. */
   readonly opaque?: true
 }
@@ -38,10 +41,17 @@ export interface Action<Spec> extends Pick<KindPage, 'title' | 'does' | 'care'> 
   readonly facts?: readonly Fact[]
   /** What it is on one host. @throws Mistake, Undecided */
   deed(spec: Spec, site: Site, at: Mistake['path']): Deed
+  /** Returns what the step may change on its host. Undefined: anything. */
+  touches(deed: Deed): Touches | undefined
   /** True if the step deletes data that nothing restores. Such a step is irreversible. */
   deletesData?(spec: Spec): boolean
   /** How the twin answers its commands. */
   readonly answer?: Model
+}
+
+/** Returns one text argument of each check of a goal that has it, without repetitions. */
+export function goalArguments({ goal }: Pick<Deed, 'goal'>, name: 'name' | 'path'): readonly string[] {
+  return [...new Set(goal.map(({ args }) => member(args, name)).filter(value => typeof value === 'string'))]
 }
 
 /** How the twin answers one action's commands, at once. */

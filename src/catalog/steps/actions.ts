@@ -59,7 +59,9 @@ const actions: { readonly [Kind in ActionSpec['kind']]: Action<Extract<ActionSpe
 /** What an action is on one host. @throws Mistake, Undecided */
 export function deedOf(spec: ActionSpec, site: Site, at: Mistake['path']): Deed {
   const action: Action<ActionSpec> = actions[spec.kind]
-  return action.deed(spec, site, at)
+  const deed = action.deed(spec, site, at)
+  const touches = action.touches(deed)
+  return touches === undefined ? deed : { ...deed, touches }
 }
 
 /** True if the action deletes data that nothing restores. */

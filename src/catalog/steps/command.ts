@@ -1,13 +1,17 @@
+import { commandsOf, textOf } from '../../plan/effects.ts'
 import type { Exit, Fact } from '../../plan/fact.ts'
 import { forget, nothingOwed, once } from '../../plan/owed.ts'
-import type { Check, Command, Json, Op, Value } from '../../plan/step.ts'
+import { plainPaths, runsForeign } from '../../plan/plainCommand.ts'
+import type { Check, Command, Json, Op, Touches, Value } from '../../plan/step.ts'
 import type { CommandLine, CommandSpec, LookSpec } from '../../playbook/steps.ts'
 import { asUser, withExits } from '../../plan/wrapped.ts'
 import { asItIs, isObject, member } from '../os/text.ts'
 import type { Action, Deed, Site } from './action.ts'
 import { Mistake } from './mistake.ts'
 import { absolute, accountName, thereFact } from './paths.ts'
+import { wantedFact } from './reboot.ts'
 import { commandTells } from './tells.ts'
+import { upgradesFact, versionsFact } from './upgrade.ts'
 
 /** Longer output is cut: a goal's answer is to be read by people too. */
 const OUTPUT_MAX = 2_000
@@ -101,6 +105,21 @@ function commandDeed(spec: CommandSpec, site: Site, at: Mistake['path']): Deed {
   }
 }
 
+const UPGRADE_COMMAND = /\b(?:upgrade|autoremove)\b|\b(?:yum|dnf)\b.*\bupdate\b/
+
+/** Returns undefined for a script or a program of the site's own: its text says nothing about what it changes. */
+function touchedByCommand(deed: Deed): Touches | undefined {
+  const complex = commandsOf(deed).filter(({ argv }) => plainPaths(argv) === undefined)
+  if (complex.length === 0) return { commands: true }
+  if (complex.some(({ argv }) => runsForeign(argv))) return undefined
+  const upgrades = complex.some(one => UPGRADE_COMMAND.test(textOf(one)))
+  return {
+    commands: true,
+    programs: { spare: [] },
+    facts: [wantedFact.name, ...(upgrades ? ['os.package', upgradesFact.name, versionsFact.name] : [])],
+  }
+}
+
 /** A look that must end well, with the output it names if it names one. */
 export function lookIs(
   look: LookSpec,
@@ -156,4 +175,5 @@ export const command: Action<CommandSpec> = {
   care: 'The effect is up to you: `risk:` says whether it interrupts or is irreversible, `undo:` how to undo it. Without either, a command that visibly deletes data (`rm /srv/data`, `userdel`, `mkfs`) is irreversible.',
   facts: [commandFact],
   deed: commandDeed,
+  touches: touchedByCommand,
 }

@@ -136,5 +136,6 @@ export const cron: Action<CronSpec> = {
   does: 'Keeps one line in a file of its own, /etc/cron.d/NAME. cron notices it within a minute. Both `%` and `\\%` reach the shell as `%`.',
   care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so name programs by their whole path.',
   deed: cronDeed,
+  touches: () => ({ goalPaths: true }),
   deletesData: spec => spec.state === 'absent',
 }

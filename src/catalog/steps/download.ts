@@ -105,5 +105,6 @@ export const download: Action<DownloadSpec> = {
   care: 'Without `sha256` a newer file at the same address is not noticed. A folder is laid over what is there: files that an earlier archive brought and this one does not are removed, and changed ones are replaced. Archives are read by tar, which needs xz or zstd for some; zip needs unzip.',
   facts: [unpackedFact],
   deed: downloadDeed,
+  touches: () => ({ goalPaths: true }),
   answer: answerDownload,
 }

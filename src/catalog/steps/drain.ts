@@ -227,6 +227,7 @@ function stepOf(
     requires: [],
     during: [],
     risk: 'none',
+    touches: {},
     inDoubt: 'repeat',
     takes: { p50Seconds: 3, p90Seconds: 30 },
     withinSeconds: 10,

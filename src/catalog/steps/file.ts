@@ -5,7 +5,7 @@ import { isLater } from './data.ts'
 import { answerLinks, linkDeed, linkFact } from './link.ts'
 import { Mistake } from './mistake.ts'
 import { sent } from './sent.ts'
-import { answerOthers, othersFact, pruneDeed } from './prune.ts'
+import { answerOthers, othersFact, pruneDeed, touchedByPrune } from './prune.ts'
 import { memberOf, unpacked } from './unpack.ts'
 import { testedWrite } from './tested.ts'
 import { absoluteFile, fileSays, handOver, pathFact, placing, placingIs } from './paths.ts'
@@ -164,6 +164,7 @@ export const file: Action<FileSpec> = {
   care: 'An existing file is replaced atomically.',
   facts: [linkFact, othersFact],
   deed: fileDeed,
+  touches: deed => touchedByPrune(deed) ?? { goalPaths: true },
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
   answer: (line, host, estate) => answerLinks(line, host, estate) ?? answerOthers(line, host, estate),
 }

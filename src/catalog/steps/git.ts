@@ -237,5 +237,6 @@ export const git: Action<GitSpec> = {
   care: 'The host needs git, and its own access to the repository.',
   facts: [gitFact, branchFact],
   deed: gitDeed,
+  touches: () => ({ goalPaths: true }),
   answer: answerGit,
 }

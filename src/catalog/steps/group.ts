@@ -2,7 +2,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { GroupSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { type Action, type Answer, type Deed, scriptOf, type Site } from './action.ts'
+import { type Action, type Answer, type Deed, goalArguments, scriptOf, type Site } from './action.ts'
 import { Mistake } from './mistake.ts'
 import { accountName } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
@@ -83,6 +83,7 @@ export const group: Action<GroupSpec> = {
   care: "Files keep the old number when a group gets another id. A group that is some user's own cannot be removed.",
   facts: [groupFact],
   deed: groupDeed,
+  touches: deed => ({ names: goalArguments(deed, 'name'), paths: ['/etc/group', '/etc/gshadow'] }),
   deletesData: spec => spec.state === 'absent',
   answer: answerGroups,
 }

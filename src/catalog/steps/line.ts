@@ -154,5 +154,6 @@ export const line: Action<LineSpec> = {
   care: 'After renaming a step with several lines, remove the old ones with `state: absent` first: their comments have the old name. Patterns need a grep with `-P`, as Debian and Red Hat have it.',
   facts: [lineFact, editedFact],
   deed: lineDeed,
+  touches: () => ({ goalPaths: true }),
   answer: answerLines,
 }

@@ -363,6 +363,7 @@ function stepOf(
     inDoubt: deed.inDoubt ?? 'repeat',
     ...(spec.retries !== undefined && { retries: spec.retries }),
     ...(deed.undo !== undefined && { undo: deed.undo }),
+    ...(deed.touches !== undefined && { touches: deed.touches }),
     ...(deed.opaque && { opaque: true }),
   }
 }

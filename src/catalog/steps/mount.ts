@@ -4,7 +4,7 @@ import type { HostName, Json } from '../../plan/step.ts'
 import type { MountSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { type Action, type Answer, type Deed, scriptOf, type Site } from './action.ts'
+import { type Action, type Answer, type Deed, goalArguments, scriptOf, type Site } from './action.ts'
 import { Mistake } from './mistake.ts'
 import { DEFAULT_FLAGS, NFS_DEFAULTS, parseFlags, parseNfsSettings } from './mountOptions.ts'
 import { MOUNT_SCRIPT } from './mountScript.ts'
@@ -114,15 +114,10 @@ function mountDeed(spec: MountSpec, { host, read }: Site, at: Mistake['path']): 
   return mounted(host, { path, source, type, options })
 }
 
-/**
- * Mounts a file system now and at every boot. All values must be valid fields of /etc/fstab.
- * @param unit the only systemd unit that uses the mount. It is stopped while an existing mount is replaced to change its options.
- *   Without a unit the step fails if a remount cannot apply the options.
- */
+/** Mounts a file system now and at every boot. All values must be valid fields of /etc/fstab. */
 export function mounted(
   host: HostName,
   what: { readonly path: string; readonly source: string; readonly type: string; readonly options: string },
-  unit?: string,
 ): Deed {
   const { path, source, type, options } = what
   const nfs = kindOf(type) === 'nfs' ? parseNfsSettings(options) : {}
@@ -145,17 +140,7 @@ export function mounted(
     run: [
       {
         exec: {
-          argv: [
-            'sh',
-            '-c',
-            MOUNT_SCRIPT,
-            'runbook-step-mount',
-            path,
-            source,
-            type,
-            options,
-            ...(unit === undefined ? [] : [unit]),
-          ],
+          argv: ['sh', '-c', MOUNT_SCRIPT, 'runbook-step-mount', path, source, type, options],
         },
         timeoutSeconds: 120,
       },
@@ -182,7 +167,7 @@ const answerMounts: Answer = (line, host, estate) => {
     return exit(0, `/dev/sda1 / ext4 rw,relatime 0 0\n${mounted.join('')}# fstab\n${table}# end\n`)
   }
   if (script?.name !== 'runbook-step-mount') return undefined
-  const [path = '', source = '', type = '', options = '', unit] = script.words
+  const [path = '', source = '', type = '', options = ''] = script.words
   const others = table.split('\n').filter(one => one !== '' && one.split(/\s+/)[1] !== path)
   const lines = source === '' ? others : [...others, `${source} ${path} ${type} ${options} 0 0`]
   const { mounts } = pretend(estate, host)
@@ -190,7 +175,7 @@ const answerMounts: Answer = (line, host, estate) => {
   if (source === '') Reflect.deleteProperty(mounts, path)
   else if (now !== undefined && now.source !== source)
     return exit(1, '', `${path} is the mount of ${now.source} already; unmount that first\n`)
-  else if (now !== undefined && unit === undefined && changesNfsSettings(type, now.options ?? '', options))
+  else if (now !== undefined && changesNfsSettings(type, now.options ?? '', options))
     return exit(1, '', `${path} cannot take the options ${options} while it is mounted\n`)
   else mounts[path] = { source, type, options }
   files['/etc/fstab'] = { content: lines.map(one => `${one}\n`).join(''), mode: '0644' }
@@ -208,5 +193,8 @@ export const mount: Action<MountSpec> = {
   care: 'Unmounting interrupts its users. If a remount cannot apply the options, as with most options of NFS, the step fails and says what to do: it never unmounts under running programs.',
   facts: [mountFact],
   deed: mountDeed,
+  touches: deed => ({
+    paths: [...goalArguments(deed, 'path'), '/etc/fstab', '/etc/mtab', '/proc/mounts', '/proc/self'],
+  }),
   answer: answerMounts,
 }

@@ -3,17 +3,17 @@ const REMOUNTABLE =
   'defaults|r[ow]|(no)?(suid|dev|exec|auto|atime|diratime|intr)|relatime|_netdev|nofail|x-.*|[bf]g|retry=.*|hard|(proto=)?tcp|sec=sys'
 
 /**
- * Mounts, remounts or unmounts a file system and updates /etc/fstab. Arguments: path, source, type, options and optionally the
- * systemd unit that uses the mount. An empty source unmounts.
+ * Mounts, remounts or unmounts a file system and updates /etc/fstab. Arguments: path, source, type and options. An empty
+ * source unmounts.
  *
  * - The new fstab line is written only after the mount worked, because a line that cannot be mounted stops the next boot.
  * - systemd binds a mount to the device of the fstab line that it last read, and unmounts it if that device is missing. So the
  *   old line is dropped and systemd reloaded before mounting.
- * - A remount cannot change or drop options of NFS itself [nfs(5)]. The script unmounts only if it can stop the unit that uses
- *   the mount: a program that keeps running would write to the empty folder underneath.
+ * - A remount cannot change or drop options of NFS itself [nfs(5)]. The script then fails and does not unmount: a
+ *   program that keeps running would write to the empty folder underneath.
  */
 export const MOUNT_SCRIPT = `set -e
-path=$1 source=$2 type=$3 options=$4 unit=\${5-}
+path=$1 source=$2 type=$3 options=$4
 device() { at=$(findfs "$1" 2>/dev/null) || at=$1; readlink -e "$at" || printf '%s\\n' "$at"; }
 write_fstab() {
   new=$(mktemp /etc/.fstab.XXXXXX)
@@ -44,14 +44,6 @@ elif [ -z "$now" ]; then
 elif [ ! -d "$source" ] && [ ! -f "$source" ] && [ "$(device "$now")" != "$(device "$source")" ]; then
   echo "$path is the mount of $now already; unmount that first" >&2
   exit 1
-elif [ -n "$unit" ]; then
-  start_unit() { :; }
-  case $(systemctl is-active "$unit") in activ* | reloading) start_unit() { systemctl start "$unit"; }; systemctl stop "$unit" ;; esac
-  umount "$path" || { start_unit; exit 1; }
-  mount_with "$options" || { mount_with "\${old_options:-defaults}" && start_unit; exit 1; }
-  write_fstab "$line"
-  start_unit
-  exit
 elif drops_nfs_option || ! mount_with "remount,$options"; then
   echo "$path cannot take the options $options while it is mounted; /etc/fstab was not changed." >&2
   echo "If the options are valid: stop the programs that use it, run 'umount $path', and resume; or put this line into /etc/fstab and reboot: $line" >&2

@@ -1,10 +1,13 @@
+import type { Touches } from '../../plan/step.ts'
 import type { PackageSpec } from '../../playbook/steps.ts'
 import { APT } from '../os/apt.ts'
 import { osOf } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { type Action, type Answer, type Deed, scriptOf, type Site } from './action.ts'
+import { member } from '../os/text.ts'
+import { type Action, type Answer, type Deed, goalArguments, scriptOf, type Site } from './action.ts'
 import { answerUpgrades, upgradeDeed, upgradesFact, versionsFact } from './upgrade.ts'
 import { Mistake } from './mistake.ts'
+import { wantedFact } from './reboot.ts'
 
 /**
  * An index that is too old is renewed once. Nothing is taken away for it: apt
@@ -135,6 +138,17 @@ function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site,
   }
 }
 
+/** A package brings files, accounts and services that mostly bear its name. */
+function touchedByPackages(deed: Deed): Touches {
+  const upgraded = deed.goal.flatMap(({ args }) => (member(args, 'packages') ?? []) as readonly string[])
+  return {
+    names: [...new Set([...goalArguments(deed, 'name'), ...upgraded.map(one => one.replace(/[:=].*/, ''))])],
+    facts: [upgradesFact.name, versionsFact.name, wantedFact.name],
+    addsUnknown: true,
+    programs: { spare: [] },
+  }
+}
+
 /** Packages on the twin, from the archive of its operating system. */
 const answerPackages: Answer = (line, host, estate) => {
   const script = scriptOf(line)
@@ -175,6 +189,7 @@ export const packages: Action<PackageSpec> = {
   care: 'Packages may restart their own services. `upgrade` leaves the Docker Engine to `docker.version`. Upgrades with dnf and yum were written by their documentation, not tried.',
   facts: [upgradesFact, versionsFact],
   deed: packageDeed,
+  touches: touchedByPackages,
   deletesData: spec => spec.state === 'absent' || (spec.replaces ?? []).length > 0,
   answer: answerPackages,
 }

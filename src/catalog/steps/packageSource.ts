@@ -6,6 +6,7 @@ import { shown } from '../os/text.ts'
 import { type Action, type Answer, type Deed, scriptOf, type Site } from './action.ts'
 import { Mistake, Undecided } from './mistake.ts'
 import { fileSays, pathFact } from './paths.ts'
+import { upgradesFact, versionsFact } from './upgrade.ts'
 
 const NAME = 'runbook-step-source'
 
@@ -105,6 +106,11 @@ export const packageSource: Action<PackageSourceSpec> = {
   does: 'Writes the source and its key for apt, dnf or yum, and reads its index. A source that cannot be read is taken away again.',
   care: 'Without `key`, apt refuses most sources, and dnf and yum install packages that nobody signed. What dnf and yum do was taken from their documentation, not tried.',
   deed: packageSourceDeed,
+  touches: () => ({
+    goalPaths: true,
+    facts: [upgradesFact.name, versionsFact.name],
+    paths: ['/var/lib/apt/lists', '/var/cache/dnf', '/var/cache/yum'],
+  }),
   deletesData: spec => spec.state === 'absent',
   answer: answerSources,
 }

@@ -27,4 +27,5 @@ export const pause: Action<PauseSpec> = {
   does: 'Asks a question. Only the answer `yes` continues; it is remembered on the host unless `always` is set. If nobody is there to answer, the run ends with exit code 19.',
   care: 'Changes nothing but that memory.',
   deed: pauseDeed,
+  touches: () => ({}),
 }

@@ -1,4 +1,6 @@
+import { commandsOf } from '../../plan/effects.ts'
 import { answerTo, type Fact } from '../../plan/fact.ts'
+import type { Touches } from '../../plan/step.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { member, textArg } from '../os/text.ts'
@@ -119,6 +121,13 @@ export function pruneDeed(
     withinSeconds: 5,
     takes,
   }
+}
+
+/** Returns the paths that a prune step removes. Undefined for other steps. */
+export function touchedByPrune(deed: Deed): Touches | undefined {
+  if (deed.goal[0]?.fact !== othersFact.name) return undefined
+  const words = commandsOf(deed).flatMap(({ argv }) => argv)
+  return { paths: words.filter((word): word is string => typeof word === 'string' && word.startsWith('/')) }
 }
 
 /** Folders on the twin. */

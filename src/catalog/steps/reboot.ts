@@ -10,8 +10,11 @@ import { swarmIn } from '../swarm/swarmIn.ts'
 import { osOf } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { type Action, type Deed, scriptOf, type Site } from './action.ts'
+import { mountFact } from './mount.ts'
 import { noteOnTwin } from './owed.ts'
 import { pretend } from './pretend.ts'
+import { sysctlFact } from './sysctl.ts'
+import { systemFact } from './system.ts'
 
 /**
  * Debian and Ubuntu leave a file, where the package that does so is installed; else a kernel that was installed since the start says it too. Red
@@ -157,5 +160,9 @@ export const reboot: Action<RebootSpec> = {
   care: 'Everything on the host is away for minutes. Members of a group go one after another, and only while the others have a majority.',
   facts: [wantedFact, upFact],
   deed: rebootDeed,
+  touches: () => ({
+    facts: ['os.service', mountFact.name, sysctlFact.name, systemFact.name, wantedFact.name],
+    programs: { spare: [] },
+  }),
   answer: answerReboot,
 }

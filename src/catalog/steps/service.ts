@@ -1,6 +1,7 @@
 import type { Op } from '../../plan/step.ts'
 import type { ServiceSpec } from '../../playbook/steps.ts'
 import type { Model } from '../../twin/estate.ts'
+import { exit } from '../os/model.ts'
 import { type Action, type Deed, scriptOf, type Site } from './action.ts'
 import { Mistake } from './mistake.ts'
 import { restartDeed } from './restart.ts'
@@ -20,6 +21,9 @@ if [ "$1" = disable ] && [ -L "/etc/systemd/system/\${2%."\${unit##*.}"}.\${unit
 fi
 exec systemctl "$1" "$unit"`
 const SET_BOOT_NAME = 'runbook-step-service-boot'
+
+/** Folders that installers and administrators change, and running services do not. */
+const CONFIGURATION_FOLDERS = ['/etc', '/usr', '/boot', '/opt', '/root', '/home']
 
 /** A systemd unit that runs or does not, and starts with the machine or does not. @throws Mistake */
 function serviceDeed(spec: ServiceSpec, site: Site, at: Mistake['path']): Deed {
@@ -61,9 +65,9 @@ function serviceDeed(spec: ServiceSpec, site: Site, at: Mistake['path']): Deed {
 /** Simulated hosts have no aliases. */
 const answerSetBoot: Model = (line, _host, _estate, within) => {
   const script = scriptOf(line)
-  return script?.name === SET_BOOT_NAME
-    ? within?.({ ...line, argv: ['systemctl', ...script.words] })
-    : undefined
+  if (script?.name !== SET_BOOT_NAME) return undefined
+  const argv = ['systemctl', ...script.words]
+  return within?.({ ...line, argv }) ?? exit(127, '', `sh: not modelled: ${argv.join(' ')}\n`)
 }
 
 export const service: Action<ServiceSpec> = {
@@ -71,5 +75,9 @@ export const service: Action<ServiceSpec> = {
   does: 'Uses systemctl, then waits until the unit is in the wanted state, now and at boot. `restarted` and `reloaded` come when one of the steps under `onChange` has changed something; if unit files have changed, systemd reads them first.',
   care: 'Stopping or restarting a unit interrupts its users. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
   deed: serviceDeed,
+  touches: () => ({
+    programs: { spare: CONFIGURATION_FOLDERS },
+    paths: ['/etc/systemd/system/multi-user.target.wants'],
+  }),
   answer: answerSetBoot,
 }

@@ -2,7 +2,7 @@ import { ask, type Fact } from '../../plan/fact.ts'
 import type { SysctlSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import type { Action, Answer, Deed, Site } from './action.ts'
+import { type Action, type Answer, type Deed, goalArguments, type Site } from './action.ts'
 import { Mistake } from './mistake.ts'
 import { fileSays } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
@@ -86,5 +86,9 @@ export const sysctl: Action<SysctlSpec> = {
   care: 'Not undone automatically: set the previous value.',
   facts: [sysctlFact],
   deed: sysctlDeed,
+  touches: deed => ({
+    goalPaths: true,
+    paths: goalArguments(deed, 'name').map(name => `/proc/sys/${name.replaceAll('.', '/')}`),
+  }),
   answer: answerSysctl,
 }

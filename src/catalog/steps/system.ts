@@ -4,7 +4,7 @@ import type { SystemSpec } from '../../playbook/steps.ts'
 import { osOf } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { type Action, type Answer, type Deed, scriptOf, type Site } from './action.ts'
+import { type Action, type Answer, type Deed, goalArguments, scriptOf, type Site } from './action.ts'
 import { Mistake } from './mistake.ts'
 import { fileSays } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
@@ -72,6 +72,14 @@ const forms = {
   module: [/^[A-Za-z0-9_-]+$/, "as lsmod lists it, as in 'br_netfilter'"],
 } as const
 
+/** The files in which each setting is stored or shows. */
+const SETTING_PATHS: { readonly [setting: string]: readonly string[] } = {
+  hostname: ['/etc/hostname', '/etc/machine-info', '/proc/sys/kernel/hostname'],
+  timezone: ['/etc/localtime', '/etc/timezone'],
+  locale: ['/etc/default/locale', '/etc/locale.conf', '/etc/locale.gen', '/usr/lib/locale'],
+  module: ['/proc', '/sys', '/dev'],
+}
+
 /** What a machine is called, and what it knows from its start on. @throws Mistake */
 function systemDeed(spec: SystemSpec, { host, read }: Site, at: Mistake['path']): Deed {
   const goal: Check[] = []
@@ -136,5 +144,9 @@ export const system: Action<SystemSpec> = {
   care: 'Services keep the old time zone and locale until they are restarted. /etc/hosts stays as it is: add a new host name with `line`. What Red Hat does differently (/etc/locale.conf, language packs) was taken from its documentation, not tried.',
   facts: [systemFact],
   deed: systemDeed,
+  touches: deed => ({
+    goalPaths: true,
+    paths: goalArguments(deed, 'name').flatMap(name => SETTING_PATHS[name] ?? []),
+  }),
   answer: answerSystem,
 }

@@ -22,4 +22,5 @@ export const template: Action<TemplateSpec> = {
   does: 'Renders a Liquid template beside the playbook; an unknown name is an error. If the text depends on the host, it is rendered once the host has been read.',
   care: 'An existing file is replaced atomically.',
   deed: templateDeed,
+  touches: () => ({ goalPaths: true }),
 }

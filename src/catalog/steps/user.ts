@@ -1,9 +1,9 @@
 import type { Fact } from '../../plan/fact.ts'
-import type { Op } from '../../plan/step.ts'
+import type { Op, Touches } from '../../plan/step.ts'
 import type { UserSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
-import { textArg } from '../os/text.ts'
-import { type Action, type Answer, type Deed, scriptOf, type Site } from './action.ts'
+import { member, textArg } from '../os/text.ts'
+import { type Action, type Answer, type Deed, goalArguments, scriptOf, type Site } from './action.ts'
 import { answerKeys, authorizedKeys, keysFact } from './authorizedKeys.ts'
 import { Mistake } from './mistake.ts'
 import { absolute, accountName } from './paths.ts'
@@ -150,6 +150,15 @@ function userDeed(spec: UserSpec, { host, read }: Site, at: Mistake['path']): De
   }
 }
 
+const ACCOUNT_FILES = ['passwd', 'shadow', 'group', 'gshadow', 'subuid', 'subgid'].map(name => `/etc/${name}`)
+
+function touchedByUser(deed: Deed): Touches {
+  const [name = ''] = goalArguments(deed, 'name')
+  const home = member(deed.goal[0]?.is, 'home')
+  const usualHome = name === 'root' ? '/root' : `/home/${name}`
+  return { names: [name], paths: [...ACCOUNT_FILES, typeof home === 'string' ? home : usualHome] }
+}
+
 /** Users on the twin. */
 const answerUsers: Answer = (line, host, estate) => {
   const script = scriptOf(line)
@@ -209,6 +218,7 @@ export const user: Action<UserSpec> = {
   care: 'Removing an account keeps its home folder. To take a key away, remove its line from authorized_keys with `line`.',
   facts: [userFact, accountFact, keysFact, passwordFact],
   deed: userDeed,
+  touches: touchedByUser,
   deletesData: spec => spec.state === 'absent',
   answer: (line, host, estate) =>
     answerKeys(line, host, estate) ?? answerPasswords(line, host, estate) ?? answerUsers(line, host, estate),

@@ -110,4 +110,5 @@ export const waitFor: Action<WaitForSpec> = {
   care: 'Changes nothing.',
   facts: [portFact, httpFact],
   deed: waitForDeed,
+  touches: () => ({}),
 }

@@ -27,7 +27,10 @@ describe('a step of a host that was not seen', () => {
     ])
     expect(
       shown({ kind: 'service', name: 'a-${{ machine.release }}', state: 'running', enabled: true }),
-    ).toEqual(['systemctl enable a-${{ machine.release }}', 'systemctl start a-${{ machine.release }}'])
+    ).toEqual([
+      expect.stringContaining(' enable a-${{ machine.release }}'),
+      'systemctl start a-${{ machine.release }}',
+    ])
   })
 
   it('has the text of its template as far as it is known', () => {

@@ -16,11 +16,7 @@ const stubs = {
   mkdir: ':',
   mount: 'echo "mount $4"; case $4 in remount*lookupcache* | *typo*) exit 32 ;; esac',
   umount: 'echo umount',
-  systemctl: `case $1 in
-is-active) echo active ;;
-daemon-reload) echo "reload, $(grep -c ^nas ${folder}/fstab) in fstab" ;;
-*) echo "$*" ;;
-esac`,
+  systemctl: `echo "reload, $(grep -c ^nas ${folder}/fstab) in fstab"`,
 }
 
 /** Runs the script on a host whose fstab has the options `rw,soft`. */
@@ -65,19 +61,6 @@ it.each(['rw,soft,lookupcache=positive', 'rw'])('fails when a remount cannot app
   expect([code, fstab]).toEqual([1, fstabWith('rw,soft')])
   expect(stderr).toContain("run 'umount /mnt/data', and resume")
   expect(calls).not.toContain('umount')
-})
-
-it('replaces the mount while its unit is stopped, and goes back if the new options fail', () => {
-  expect(runScript(true, 'nas:/x', 'nfs', 'lookupcache=positive', 'app')).toMatchObject({
-    code: 0,
-    calls: ['stop app', 'umount', 'mount lookupcache=positive', 'reload, 1 in fstab', 'start app'],
-    fstab: fstabWith('lookupcache=positive'),
-  })
-  expect(runScript(true, 'nas:/x', 'nfs', 'typo', 'app')).toMatchObject({
-    code: 1,
-    calls: ['stop app', 'umount', 'mount typo', 'mount rw,soft', 'start app'],
-    fstab: fstabWith('rw,soft'),
-  })
 })
 
 it('refuses to mount over another source', () => {
