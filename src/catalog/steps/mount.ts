@@ -40,7 +40,11 @@ export const mountFact: Fact = {
               ...shown(now),
               flags: { ...DEFAULT_FLAGS, ...parseFlags(now.options) },
               ...(kindOf(now.type) === 'nfs' && {
-                nfs: { ...NFS_DEFAULTS, ...parseNfsSettings(now.options) },
+                // The kernel does not know the options of an NFS client in user space.
+                nfs: {
+                  ...NFS_DEFAULTS,
+                  ...parseNfsSettings((now.type === 'fuse.nfs' && boot ? boot : now).options),
+                },
               }),
             },
       boot: boot === undefined ? null : { ...shown(boot), options: boot.options },
