@@ -5,7 +5,13 @@ import { command } from '../../test/lab/command.ts'
 import { type Lab, labDown, labUp } from '../../test/lab/harness.ts'
 import { dtrVersion, ucpVersion } from '../../test/lab/images.ts'
 import { whyNoLab } from '../../test/lab/machine.ts'
-import { adminPassword, passwordVariable, registryName, writePlaybook } from '../../test/lab/playbook.ts'
+import {
+  adminPassword,
+  licenseFile,
+  passwordVariable,
+  registryName,
+  writePlaybook,
+} from '../../test/lab/playbook.ts'
 import { rootFileSystem } from '../../test/lab/root.ts'
 import { clusterStatus, get, healthy } from '../../test/lab/vendor.ts'
 import { machineLines } from '../machine.ts'
@@ -119,7 +125,7 @@ type Result = Pick<ClusterRun, 'seconds' | 'parts' | 'wrong'>
 /** @param registry where the images come from; absent: hosts have them */
 async function fromBareHosts(side: Side, directory: string, registry: Registry | undefined): Promise<Result> {
   mkdirSync(directory, { recursive: true })
-  const lab = await labUp({ hosts, images: registry === undefined })
+  const lab = await labUp({ hosts, images: registry === undefined, engine: 'enterprise' })
   const shut = await registry?.open(lab, BYTES_PER_SECOND)
   try {
     if (registry) await Promise.all(lab.hosts.map(host => useRegistry(lab, host)))
@@ -163,7 +169,7 @@ function environment(lab: Lab, directory: string): NodeJS.ProcessEnv {
     [passwordVariable]: adminPassword,
     NO_COLOR: '1',
     ...{ SSH_CONFIG: config, STAGES: join(directory, 'stages'), PASSWORD: adminPassword },
-    ...{ LICENSE: join(directory, 'docker_subscription.lic'), M1: lab.host('m1').address },
+    ...{ LICENSE: join(directory, licenseFile), M1: lab.host('m1').address },
     ...{ UCP_VERSION: ucpVersion, DTR_VERSION: dtrVersion },
   }
 }

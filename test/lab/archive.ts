@@ -47,13 +47,21 @@ export async function offerFromDebian(
   }
 }
 
-/** Makes a host plain Debian: without the registry and HAProxy, and with its own release's packages of them and of keepalived as apt's source. */
-export async function makePlain(host: LabHost): Promise<void> {
+/** Runs shell lines in a host's archive, and has apt read the packages that are there then. */
+export async function changeArchive(host: LabHost, lines: string): Promise<void> {
   await host.must(`set -e
-dpkg --purge docker-registry haproxy
-systemctl unmask docker-registry
-for name in docker-registry haproxy; do ! getent passwd $name || userdel $name; done
-mkdir -p /srv/archive && cd /srv/archive && cp /var/lib/lab/archive/*.deb .
+mkdir -p /srv/archive && cd /srv/archive
+${lines}
 ${INDEX}
 echo '${archiveSource}' >/etc/apt/sources.list && apt-get update -q`)
 }
+
+/** Makes a host plain Debian: without the registry and HAProxy, and with its own release's packages of them and of keepalived in its archive. */
+export const makePlain = (host: LabHost): Promise<void> =>
+  changeArchive(
+    host,
+    `dpkg --purge docker-registry haproxy
+systemctl unmask docker-registry
+for name in docker-registry haproxy; do ! getent passwd $name || userdel $name; done
+cp /var/lib/lab/archive/*.deb .`,
+  )

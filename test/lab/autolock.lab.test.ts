@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { until } from './command.ts'
 import type { Lab } from './harness.ts'
 import { labDown, labUp } from './harness.ts'
-import { laterEngine, offerLaterEngine } from './laterEngine.ts'
+import { debianEngine, laterEngine, offerLaterEngine } from './laterEngine.ts'
 import { whyNoLab } from './machine.ts'
 import { stopAtFirstFailure } from './ordered.ts'
 import { type PlaybookOptions, writePlaybook } from './playbook.ts'
@@ -23,6 +23,7 @@ describe.skipIf(reason !== undefined)('managers that lock themselves, on real en
   let key = ''
   stopAtFirstFailure()
   const options: PlaybookOptions = {
+    docker: debianEngine,
     workers: [],
     replicas: ['d1'],
     balancer: undefined,
@@ -31,7 +32,7 @@ describe.skipIf(reason !== undefined)('managers that lock themselves, on real en
   }
   beforeAll(async () => {
     await labDown()
-    lab = await labUp({ hosts: [...managers, 'd1', 'w1', 'lb1'] })
+    lab = await labUp({ hosts: [...managers, 'd1', 'w1', 'lb1'], engine: 'debian' })
     directory = mkdtempSync(join(tmpdir(), 'runbook-lab-'))
     writePlaybook(lab, directory, options)
   })

@@ -6,6 +6,7 @@ import { archiveSource, offerPackages } from './archive.ts'
 import type { Lab } from './harness.ts'
 import { labDown, labUp } from './harness.ts'
 import { offerVersions } from './images.ts'
+import { debianEngine } from './laterEngine.ts'
 import { whyNoLab } from './machine.ts'
 import { stopAtFirstFailure } from './ordered.ts'
 import { type PlaybookOptions, writePlaybook } from './playbook.ts'
@@ -31,13 +32,14 @@ describe.skipIf(reason !== undefined)('an upgrade by turns on real engines', () 
   stopAtFirstFailure()
   const options: PlaybookOptions = {
     workers: ['w1'],
+    docker: debianEngine,
     ucpVersion: '3.8.5',
     dtrVersion: '2.9.20',
     backup: { imagesElsewhere: 'the lab keeps none' },
   }
   beforeAll(async () => {
     await labDown()
-    lab = await labUp({ hosts: ['m1', 'm2', 'm3', 'd1', 'd2', 'd3', 'w1', 'w2', 'lb1'] })
+    lab = await labUp({ hosts: ['m1', 'm2', 'm3', 'd1', 'd2', 'd3', 'w1', 'w2', 'lb1'], engine: 'debian' })
     directory = mkdtempSync(join(tmpdir(), 'runbook-lab-'))
     const members = lab.hosts.filter(({ name }) => !['lb1', 'w2'].includes(name))
     await offerVersions(members, 'ucp', { mirantis: ['3.8.5', '3.8.12', '3.9.7'] })

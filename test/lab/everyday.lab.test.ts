@@ -1,14 +1,15 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { parse, stringify } from 'yaml'
-import { offerFromDebian, offerPackages } from './archive.ts'
-import type { Lab, LabHost } from './harness.ts'
+import { changeArchive, offerFromDebian } from './archive.ts'
+import { giveEarlierLives } from './earlierLife.ts'
+import type { Lab } from './harness.ts'
 import { labDown, labUp } from './harness.ts'
+import { sharedAddress } from './layout.ts'
 import { whyNoLab } from './machine.ts'
 import { rootFileSystem } from './root.ts'
-import { outputOf, runbook, type RunbookEnd } from './run.ts'
+import { outputOf, type RunbookEnd } from './run.ts'
+import { placeExample, type Site } from './shipped.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
@@ -18,40 +19,33 @@ const web = ['w1', 'w2', 'w3']
 /** The playbooks of `playbooks/everyday`, on hosts that have systemd, apt and OpenSSH of their own. */
 describe.skipIf(reason !== undefined)('everyday playbooks on real hosts', () => {
   let lab: Lab
-  let directory: string
+  /** The example that was placed last. */
+  let site: Site
+  const sites: Site[] = []
   beforeAll(async () => {
     await labDown()
-    lab = await labUp({ hosts: [...web, 'lb1'], images: false })
+    lab = await labUp({ hosts: ['w1', 'w2', 'w3@trixie', 'lb1'], images: false })
     const root = await rootFileSystem(lab.layout, 'bookworm', () => undefined)
-    await offerFromDebian(lab.hosts, root, [
-      'chrony',
-      'tzdata',
-      'keepalived',
-      'logrotate',
-      'prometheus-node-exporter',
-    ])
-    directory = mkdtempSync(join(tmpdir(), 'runbook-lab-'))
-    cpSync(join(import.meta.dirname, '../../playbooks/everyday'), directory, { recursive: true })
+    await offerFromDebian(
+      lab.hosts.filter(({ name }) => name !== 'w3'),
+      root,
+      ['chrony', 'tzdata', 'keepalived', 'logrotate', 'prometheus-node-exporter'],
+    )
+    await giveEarlierLives(web.map(name => lab.host(name)))
   })
   afterAll(async () => {
     await labDown()
-    rmSync(directory, { recursive: true, force: true })
+    for (const each of sites) each.discard()
   })
 
-  /** The playbook as it is shipped, for hosts of the lab in place of its own. */
-  const placed = (name: string, hosts: Readonly<Record<string, string>>, changes: object = {}): void => {
-    const path = join(directory, `${name}.yml`)
-    const playbook = parse(readFileSync(path, 'utf8')) as { readonly hosts: Readonly<Record<string, object>> }
-    const own = Object.entries(hosts).map(([theirs, ours]): [string, object] => [
-      theirs,
-      { ...playbook.hosts[theirs], address: lab.host(ours).address },
-    ])
-    const ssh = { user: 'root', identityFile: lab.keyPath, knownHosts: [lab.knownHostsPath] }
-    writeFileSync(path, stringify({ ...playbook, ssh, hosts: Object.fromEntries(own), ...changes }))
+  /** @param hosts the lab's name of a host, where the example has another */
+  const place = async (name: string, hosts: Readonly<Record<string, string>> = {}): Promise<void> => {
+    site = await placeExample(lab, `everyday/${name}.yml`, { hosts })
+    sites.push(site)
   }
   const said = async (...words: string[]): Promise<RunbookEnd> => {
     const began = Date.now()
-    const end = await runbook(directory, words)
+    const end = await site.run(words)
     console.info(
       `${words.join(' ')}: exit ${String(end.code)}, ${((Date.now() - began) / 1000).toFixed(1)} s`,
     )
@@ -63,22 +57,18 @@ describe.skipIf(reason !== undefined)('everyday playbooks on real hosts', () => 
     await done('apply', `${name}.yml`, '--yes', ...more)
     expect(await done('apply', `${name}.yml`, '--yes', ...more)).toMatch(/\b0 changes\b/)
   }
-  const on = async (host: LabHost | string, line: string): Promise<string> => {
-    const end = await (typeof host === 'string' ? lab.host(host) : host).exec(line)
-    expect(end.code, `${line}: ${end.err}`).toBe(0)
-    return end.out.trim()
-  }
+  const on = (host: string, line: string): Promise<string> => lab.host(host).must(line)
   const startOf = async (unit: string): Promise<string> =>
     await on('w1', `systemctl show -p ActiveEnterTimestampMonotonic --value ${unit}`)
 
   test('people: accounts, groups and keys, and nobody else is touched', async () => {
-    placed('people', { w1: 'w1' })
+    await place('people')
     await on('w1', 'useradd --create-home eve')
     await twice('people')
     expect(await on('w1', 'id -nG ann; id -u cleo; getent passwd eve || echo gone')).toBe(
       'ann ops\n2003\ngone',
     )
-    const who = join(directory, 'who.yml')
+    const who = join(site.directory, 'who.yml')
     writeFileSync(who, readFileSync(who, 'utf8').replace(/ {2}- \{ name: ben.*\n/, ''))
     expect(await done('apply', 'people.yml', '--yes')).toMatch(/\b0 changes\b/)
     expect(await on('w1', 'id -u ben')).toBe('2002')
@@ -86,7 +76,7 @@ describe.skipIf(reason !== undefined)('everyday playbooks on real hosts', () => 
 
   test('chrony: one restart for a changed server, none without a change', async () => {
     await on('w1', 'echo \'DAEMON_OPTS="-F 1 -x"\' >/etc/default/chrony')
-    placed('chrony', { w1: 'w1' })
+    await place('chrony')
     await twice('chrony')
     const before = await startOf('chrony')
     const plan = await done('plan', 'chrony.yml', '--set', 'servers=["192.0.2.1"]')
@@ -97,29 +87,29 @@ describe.skipIf(reason !== undefined)('everyday playbooks on real hosts', () => 
   })
 
   test('sshd: a setting that is refused leaves the old file, and nothing is reloaded', async () => {
-    placed('sshd', { w1: 'w1' })
+    await place('sshd')
     await twice('sshd')
     const before = await on('w1', 'sha256sum /etc/ssh/sshd_config')
-    const wrong = readFileSync(join(directory, 'sshd.yml'), 'utf8').replace(/UseDNS: .*/, 'UseDNS: maybe')
-    writeFileSync(join(directory, 'sshd.yml'), wrong)
+    const wrong = readFileSync(join(site.directory, 'sshd.yml'), 'utf8').replace(
+      /UseDNS: .*/,
+      'UseDNS: maybe',
+    )
+    writeFileSync(join(site.directory, 'sshd.yml'), wrong)
     expect((await said('apply', 'sshd.yml', '--yes')).code).toBe(15)
     expect(await on('w1', 'sha256sum /etc/ssh/sshd_config')).toBe(before)
     expect(await on('w1', 'find /var/lib/runbook/owed -type f | wc -l')).toBe('0')
   })
 
   test('certificates, keepalived and log rotation', async () => {
-    placed('certificates', { w1: 'w1' })
+    await place('certificates')
     await twice('certificates')
-    placed('keepalived', { b1: 'w1', b2: 'w2' }, { vars: { interface: 'eth0', address: '10.78.9.9/16' } })
-    writeFileSync(join(directory, 'vrrp'), 'lab-pass\n', { mode: 0o600 })
-    const path = join(directory, 'keepalived.yml')
-    writeFileSync(path, readFileSync(path, 'utf8').replace('env:VRRP', 'file:vrrp'))
+    await place('keepalived', { b1: 'w1', b2: 'w2' })
     await twice('keepalived')
     await expect
       .poll(async () => await on('w1', 'ip -4 addr show eth0'), { timeout: 30_000 })
-      .toContain('10.78.9.9')
+      .toContain(sharedAddress(lab.layout))
     await on('w1', 'apt-get install -q -y logrotate')
-    placed('rotation', { w1: 'w1' })
+    await place('rotation')
     await twice('rotation')
     expect(await on('w1', 'logrotate -d /etc/logrotate.d/app 2>&1 | head -20')).toContain(
       '/var/log/app/*.log',
@@ -136,34 +126,30 @@ describe.skipIf(reason !== undefined)('everyday playbooks on real hosts', () => 
       busybox httpd -p 8000 -h /srv/www && sha256sum /srv/www/n.tar.gz | cut -d ' ' -f 1`,
     )
     const url = `http://${lab.host('lb1').address}:8000/n.tar.gz`
-    placed(
-      'monitoring',
-      { w1: 'w1' },
-      { steps: [{ uses: 'node-exporter.steps.yml', with: { url, sha256 } }] },
-    )
+    await place('monitoring')
+    // The lab reaches no internet.
+    site.set('steps.0.with', { url, sha256 })
     await twice('monitoring')
     expect(await on('w1', 'curl -s localhost:9100/metrics | grep -c ^node_')).toMatch(/^\d{2,}$/)
   })
 
   test('patch: updates one host after another, and a reboot where the system asks for one', async () => {
-    await offerPackages(
-      lab.hosts,
-      `apt-get download -q socat
-dpkg-deb -R socat_*.deb package
-rm socat_*.deb
-sed -i 's/^Version: .*/&+lab1/' package/DEBIAN/control
-dpkg-deb -Znone -b package socat.deb >/dev/null`,
-    )
-    for (const host of web) await on(host, 'apt-get update -q')
+    for (const host of web)
+      await changeArchive(
+        lab.host(host),
+        `dpkg-deb -R /var/lib/lab/archive/docker-registry_*.deb /tmp/package
+sed -i 's/^Version: .*/&+lab1/' /tmp/package/DEBIAN/control
+dpkg-deb -Znone -b /tmp/package update.deb >/dev/null`,
+      )
     await on('w2', 'touch /run/reboot-required')
     const boots = async (): Promise<readonly string[]> =>
       await Promise.all(web.map(async host => await on(host, 'cat /proc/sys/kernel/random/boot_id')))
     const before = await boots()
-    placed('patch', { w1: 'w1', w2: 'w2', w3: 'w3' })
-    expect(await done('plan', 'patch.yml')).toMatch(/socat.*\+lab1/)
+    await place('patch')
+    expect(await done('plan', 'patch.yml')).toMatch(/docker-registry.*\+lab1/)
     await twice('patch')
     expect((await boots()).map((boot, i) => boot === before[i])).toEqual([true, false, true])
-    expect(await on('w3', "dpkg-query -W -f '${Version}' socat")).toMatch(/\+lab1$/)
+    expect(await on('w3', "dpkg-query -W -f '${Version}' docker-registry")).toMatch(/\+lab1$/)
   })
 
   test('patch: a controller killed while a host reboots does not reboot it again', async () => {
@@ -171,7 +157,7 @@ dpkg-deb -Znone -b package socat.deb >/dev/null`,
     const boot = 'cat /proc/sys/kernel/random/boot_id'
     const before = await on('w1', boot)
     const began = await on('w1', 'journalctl --list-boots -q | wc -l')
-    await runbook(directory, ['apply', 'patch.yml', '--yes'], /\] Reboot on w1/)
+    await site.run(['apply', 'patch.yml', '--yes'], { killAt: /\] Reboot on w1/ })
     await done('resume')
     expect(await on('w1', boot)).not.toBe(before)
     expect(Number(await on('w1', 'journalctl --list-boots -q | wc -l')) - Number(began)).toBeLessThanOrEqual(
@@ -183,8 +169,8 @@ dpkg-deb -Znone -b package socat.deb >/dev/null`,
     await lab.host('w3').kill()
     await on('w2', 'touch /run/reboot-required')
     const before = await on('w2', 'cat /proc/sys/kernel/random/boot_id')
-    const strict = readFileSync(join(directory, 'patch.yml'), 'utf8').replace('mayFail: 1', 'mayFail: 0')
-    writeFileSync(join(directory, 'strict.yml'), strict)
+    const strict = readFileSync(join(site.directory, 'patch.yml'), 'utf8').replace('mayFail: 1', 'mayFail: 0')
+    writeFileSync(join(site.directory, 'strict.yml'), strict)
     expect((await said('apply', 'strict.yml', '--yes')).code).toBe(11)
     expect(await on('w2', 'cat /proc/sys/kernel/random/boot_id')).toBe(before)
     const end = await said('apply', 'patch.yml', '--yes')
@@ -224,7 +210,7 @@ ${servers.join('\n')}
         input: config,
       })
       expect(put.code, put.err).toBe(0)
-      placed('rolling', { w1: 'w1', w2: 'w2', w3: 'w3', lb: 'lb1' })
+      await place('rolling', { lb: 'lb1' })
       await done('apply', 'rolling.yml', '--yes', '--set', 'release=r3')
       expect(await states()).toBe('up up up')
     })
@@ -268,7 +254,7 @@ setsid sh /root/ask </dev/null >/dev/null 2>&1 &`,
     test('a controller killed while a host is out: the next apply puts it back, restarted once', async () => {
       const before = Number(await starts('w1'))
       const words = ['apply', 'rolling.yml', '--yes', '--set', 'release=r6']
-      await runbook(directory, words, /done: Release on w1/)
+      await site.run(words, { killAt: /done: Release on w1/ })
       expect(await states()).toMatch(/^out up/)
       await done('abandon', '--yes')
       await done(...words)

@@ -1,6 +1,9 @@
 import { archiveSource, offerPackages } from './archive.ts'
 import type { LabHost } from './harness.ts'
 
+/** The `docker` section for hosts that were raised with `engine: 'debian'`. */
+export const debianEngine = { version: '20.10' } as const
+
 /** What a playbook says of Docker Engine to have the later one. */
 export const laterEngine = {
   version: '20.10.25',

@@ -1,17 +1,17 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { parse, stringify } from 'yaml'
 import { must } from './command.ts'
+import { fillExample } from './example.ts'
 import type { Lab } from './harness.ts'
 import { labDown, labUp } from './harness.ts'
-import { storageMount } from './layout.ts'
 import { whyNoLab } from './machine.ts'
 import { stopAtFirstFailure } from './ordered.ts'
-import { adminPassword, passwordVariable, registryName, writePlaybook } from './playbook.ts'
+import { adminPassword, passwordVariable, registryName, valuesFor, writePlaybook } from './playbook.ts'
 import { whileClientRuns } from './pulls.ts'
 import { runbook } from './run.ts'
+import { hardSecrets } from './secrets.ts'
 import { get } from './vendor.ts'
 
 const reason = await whyNoLab()
@@ -74,7 +74,7 @@ describe.skipIf(reason !== undefined)('from DTR to the open registry on real hos
     rmSync(directory, { recursive: true, force: true })
   })
 
-  /** The open registry's playbook: two members over a folder of the shared storage, with a certificate for both names. */
+  /** registry-ha.yml with two members and a certificate for both names. */
   async function writeOpen(): Promise<void> {
     mkdirSync(join(directory, 'open'))
     const at = join(directory, 'open')
@@ -97,28 +97,24 @@ describe.skipIf(reason !== undefined)('from DTR to the open registry on real hos
       ],
       { cwd: at },
     )
-    writeFileSync(join(at, 'secret'), 'shared by all members', { mode: 0o600 })
-    const { ssh } = parse(readFileSync(join(directory, 'lab.yml'), 'utf8')) as { readonly ssh: object }
-    const playbook = {
-      runbook: 1,
-      name: 'open',
-      ssh,
-      hosts: Object.fromEntries(young.map(host => [host, { address: lab.host(host).address }])),
-      registry: {
-        hosts: young,
-        version: '2.8',
-        externalUrl: `https://${openName}`,
-        secret: 'file:secret',
-        users: { admin: `env:${passwordVariable}` },
-        certificates: { ca: 'cert.pem', cert: 'cert.pem', key: 'file:key.pem' },
-        // What is shared by sshfs belongs to root, whoever writes it.
-        uid: 0,
-      },
-      storage: { kind: 'path', path: `${storageMount}/open` },
+    writeFileSync(join(at, 'secret'), hardSecrets[0], { mode: 0o600 })
+    const hosts = { r1: 'd2', r2: 'd3' }
+    const playbook = fillExample('registry-ha.yml', valuesFor(lab, { hosts, without: ['r3', 'lb1', 'lb2'] }))
+    // DTR's balancer leads clients here, and they keep their login.
+    for (const host of ['r3', 'lb1', 'lb2']) playbook.deleteIn(['hosts', host])
+    playbook.delete('loadBalancer')
+    const edits = {
+      'registry.hosts': Object.keys(hosts),
+      'registry.externalUrl': `https://${openName}`,
+      'registry.secret': 'file:secret',
+      'registry.users': { admin: `env:${passwordVariable}` },
+      'registry.certificates': { ca: 'cert.pem', cert: 'cert.pem', key: 'file:key.pem' },
       accept: [{ code: 'RB0611', reason: "DTR's balancer leads clients here" }],
     }
+    for (const [path, value] of Object.entries(edits))
+      playbook.setIn(path.split('.'), playbook.createNode(value))
     // In a folder of its own: files and secrets are relative to their playbook.
-    writeFileSync(join(at, 'open.yml'), stringify(playbook))
+    writeFileSync(join(at, 'open.yml'), String(playbook))
   }
 
   const done = async (...words: string[]): Promise<string> => {
@@ -177,8 +173,6 @@ for digest in ${pushed
 
   test('DTR and the open registry stand side by side', async () => {
     await done('apply', 'lab.yml', '--yes')
-    const folder = await lab.host('d2').exec(`mkdir -p ${storageMount}/open`)
-    expect(folder.code, folder.err).toBe(0)
     await done('apply', 'open/open.yml', '--yes')
     for (const name of ['app', 'pinned'])
       await get(
@@ -234,7 +228,7 @@ done`)
       console.info(await done('migrate', 'lab.yml', '--to', 'open/open.yml', '--cutover', '--yes'))
     })
     const config = await lab.host('lb1').exec('cat /etc/haproxy/haproxy.cfg')
-    expect(config.out).toContain(`server d2 ${lab.host('d2').address}:5000`)
+    expect(config.out).toContain(`server r1 ${lab.host('d2').address}:5000`)
     await nothingIsLost('in the open registry')
     const whole = await lab
       .host('w1')

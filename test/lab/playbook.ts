@@ -1,9 +1,9 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { stringify } from 'yaml'
+import type { Document } from 'yaml'
+import { examplesFolder, fillExample, type OwnValues, valuesOf } from './example.ts'
 import type { Lab } from './harness.ts'
-import { dtrVersion, ucpVersion } from './images.ts'
-import { storageMount } from './layout.ts'
+import { sharedAddress, storageMount } from './layout.ts'
 
 /** Environment variable that the lab's playbook takes the administrator's password from. */
 export const passwordVariable = 'UCP_ADMIN_PASSWORD'
@@ -12,6 +12,7 @@ export const adminPassword = '#lab "orca" @%{pass}: $x'
 export const registryName = 'dtr.lab'
 export const controllerName = 'ucp.lab'
 
+/** An operator's edits of dtr-ha.yml. */
 export interface PlaybookOptions {
   readonly managers?: readonly string[]
   readonly workers?: readonly string[]
@@ -30,7 +31,7 @@ export interface PlaybookOptions {
   readonly backup?: { readonly recipient?: string; readonly imagesElsewhere?: string }
   /** Folder with the images: nothing is pulled. */
   readonly bundle?: string
-  /** Default: the engine that is there. */
+  /** In place of the example's section. */
   readonly docker?: object
   /** Default: the directory that all replicas see. */
   readonly storage?: object
@@ -43,14 +44,55 @@ export interface PlaybookOptions {
 /** Environment variable that a playbook with `sudo` takes adm's password from. */
 export const sudoVariable = 'RUNBOOK_LAB_SUDO_PASSWORD'
 
+export interface PlaceOptions {
+  /** The lab's name of a host, where the example has another. */
+  readonly hosts?: Readonly<Record<string, string>>
+  /** Hosts of the example that the lab lacks. They are taken out of `hosts`; the test takes them out of their roles. */
+  readonly without?: readonly string[]
+  /** Logs in as `adm`, who becomes root by a password. Default: the example's user. */
+  readonly sudoByPassword?: boolean
+}
+
+/** The addresses, names and login of a lab, to be put into an example. */
+export function valuesFor(lab: Lab, { hosts = {}, without = [], sudoByPassword }: PlaceOptions): OwnValues {
+  const server = lab.layout.hosts.find(host => host.storage === 'server')?.name ?? ''
+  return {
+    addressOf: host => (without.includes(host) ? '' : lab.host(hosts[host] ?? host).address),
+    sharedAddress: sharedAddress(lab.layout),
+    storageServer: lab.host(server).address,
+    storageFolder: storageMount,
+    names: { ucp: controllerName, dtr: registryName },
+    login: {
+      identityFile: lab.keyPath,
+      knownHosts: [lab.knownHostsPath],
+      ...(sudoByPassword && { user: 'adm', sudo: 'password', sudoPassword: `env:${sudoVariable}` }),
+    },
+  }
+}
+
 /**
- * Writes a playbook that describes the lab as a cluster in high availability, and the files it names, into a directory.
- * Answers its path. The administrator's password is `adminPassword`, to be given in `passwordVariable`.
+ * Writes dtr-ha.yml, filled in for the lab and edited by `options`, as `lab.yml` into a directory, with the files that it names. Answers its
+ * path. The cluster is called `lab`. The administrator's password is `adminPassword`, to be given in `passwordVariable`.
  */
 export function writePlaybook(lab: Lab, directory: string, options: PlaybookOptions = {}): string {
-  const { managers = ['m1', 'm2', 'm3'], workers = ['w1', 'w2'], replicas = ['d1', 'd2', 'd3'] } = options
+  const own = valuesFor(lab, { sudoByPassword: options.sudo === true })
+  const playbook = editedExample(own, options)
+  cpSync(join(examplesFolder, licenseFile), join(directory, licenseFile))
+  const path = join(directory, 'lab.yml')
+  writeFileSync(path, String(playbook))
+  return path
+}
+
+/** As dtr-ha.yml names it. */
+export const licenseFile = 'files/docker_subscription.lic'
+
+/** dtr-ha.yml with the lab's values, and with no other edit than `options` ask for. */
+export function editedExample(own: OwnValues, options: PlaybookOptions): Document {
+  const playbook = fillExample('dtr-ha.yml', { ...own, addressOf: () => '' })
+  const { ucp, dtr, hosts } = valuesOf(playbook)
+  const { managers = ucp?.managers ?? [], workers = ucp?.workers ?? [], spare = [], backup } = options
+  const replicas = options.replicas ?? dtr?.replicas.map(({ host }) => host) ?? []
   const balancer = 'balancer' in options ? options.balancer : 'lb1'
-  const { spare = [], accept = {} } = options
   const named = [
     ...managers,
     ...replicas,
@@ -58,69 +100,35 @@ export function writePlaybook(lab: Lab, directory: string, options: PlaybookOpti
     ...(balancer === undefined ? [] : [balancer]),
     ...spare,
   ]
-  const playbook = {
-    runbook: 1,
+  const edits = {
     name: 'lab',
-    ssh: {
-      ...(options.sudo === true
-        ? { user: 'adm', sudo: 'password', sudoPassword: `env:${sudoVariable}` }
-        : { user: 'root' }),
-      identityFile: lab.keyPath,
-      knownHosts: [lab.knownHostsPath],
-      hostKeys: 'strict',
-    },
-    hosts: Object.fromEntries(named.map(name => [name, { address: lab.host(name).address }])),
-    docker: options.docker ?? { version: '20.10' },
-    ucp: {
-      version: options.ucpVersion ?? ucpVersion,
-      managers,
-      workers,
-      adminUsername: 'admin',
-      adminPassword: `env:${passwordVariable}`,
-      sans: [controllerName],
-      ...(options.unlockKey === undefined ? {} : { unlockKey: options.unlockKey }),
-      ...(options.workersAtOnce === undefined ? {} : { upgrade: { workersAtOnce: options.workersAtOnce } }),
-      license: 'docker_subscription.lic',
-    },
-    dtr: {
-      version: options.dtrVersion ?? dtrVersion,
-      externalUrl: `https://${balancer === undefined ? `${replicas[0] ?? 'd1'}.lab` : registryName}`,
-      replicas: replicas.map(host => ({ host })),
-    },
-    storage: options.storage ?? { kind: 'path', path: storageMount },
-    ...(options.bundle === undefined ? {} : { bundle: options.bundle }),
-    ...(options.backup === undefined
-      ? {}
-      : {
-          backup: {
-            to: { directory: 'backups' },
-            images:
-              options.backup.imagesElsewhere === undefined
-                ? { copy: true }
-                : { elsewhere: options.backup.imagesElsewhere },
-            ...(options.backup.recipient === undefined
-              ? {}
-              : { encrypt: { recipients: [options.backup.recipient], identity: 'file:backup.agekey' } }),
-          },
-        }),
-    ...(balancer === undefined
-      ? {}
-      : {
-          loadBalancer: {
-            kind: 'haproxy',
-            hosts: [balancer],
-            ucp: { name: controllerName, port: 8443 },
-            dtr: { name: registryName, port: 443 },
-          },
-        }),
+    hosts: Object.fromEntries(named.map(name => [name, { ...hosts[name], address: own.addressOf(name) }])),
+    docker: options.docker,
+    'ucp.version': options.ucpVersion,
+    'ucp.managers': managers,
+    'ucp.workers': workers,
+    'ucp.unlockKey': options.unlockKey,
+    'ucp.upgrade.workersAtOnce': options.workersAtOnce,
+    'dtr.version': options.dtrVersion,
+    'dtr.replicas': replicas.map(host => ({ host })),
+    'dtr.externalUrl': balancer === undefined ? `https://${replicas[0] ?? 'd1'}.lab` : undefined,
+    'loadBalancer.hosts': [balancer],
+    storage: options.storage,
+    bundle: options.bundle,
+    backup: backup && backupSection(backup),
+    accept: options.accept && Object.entries(options.accept).map(([code, reason]) => ({ code, reason })),
   }
-  const accepted = Object.entries(accept).map(([code, reason]) => ({ code, reason }))
-  mkdirSync(directory, { recursive: true })
-  writeFileSync(join(directory, 'docker_subscription.lic'), JSON.stringify(license, undefined, 2))
-  const path = join(directory, 'lab.yml')
-  writeFileSync(path, stringify(accepted.length === 0 ? playbook : { ...playbook, accept: accepted }))
-  return path
+  for (const [path, value] of Object.entries(edits))
+    if (value !== undefined) playbook.setIn(path.split('.'), playbook.createNode(value))
+  if (balancer === undefined) playbook.delete('loadBalancer')
+  if (Object.keys(options.accept ?? {}).length === 0) playbook.delete('accept')
+  return playbook
 }
 
-/** A license by form only: the stand-ins check no signature. */
-const license = { key_id: 'lab', private_key: 'none', authorization: 'none' }
+function backupSection({ recipient, imagesElsewhere }: NonNullable<PlaybookOptions['backup']>): object {
+  return {
+    to: { directory: 'backups' },
+    images: imagesElsewhere === undefined ? { copy: true } : { elsewhere: imagesElsewhere },
+    ...(recipient !== undefined && { encrypt: { recipients: [recipient], identity: 'file:backup.agekey' } }),
+  }
+}

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Lab } from './harness.ts'
 import { labDown, labUp } from './harness.ts'
+import { debianEngine } from './laterEngine.ts'
 import { whyNoLab } from './machine.ts'
 import { stopAtFirstFailure } from './ordered.ts'
 import { writePlaybook } from './playbook.ts'
@@ -20,9 +21,9 @@ describe.skipIf(reason !== undefined)('one cluster on three releases of Debian',
   beforeAll(async () => {
     await labDown()
     const hosts = ['m1', 'm2@bullseye', 'm3', 'd1@bullseye', 'd2', 'd3', 'w1', 'lb1@trixie']
-    lab = await labUp({ hosts })
+    lab = await labUp({ hosts, engine: 'debian' })
     directory = mkdtempSync(join(tmpdir(), 'runbook-lab-'))
-    writePlaybook(lab, directory, { workers: ['w1'] })
+    writePlaybook(lab, directory, { workers: ['w1'], docker: debianEngine })
   })
   afterAll(async () => {
     await labDown()

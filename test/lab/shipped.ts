@@ -6,8 +6,7 @@ import { makePlain } from './archive.ts'
 import { giveEarlierLives } from './earlierLife.ts'
 import { examplesFolder, fillExample, readExample, valuesOf } from './example.ts'
 import { type Lab, labDown, labUp } from './harness.ts'
-import { sharedAddress, storageMount } from './layout.ts'
-import { controllerName, registryName, sudoVariable } from './playbook.ts'
+import { type PlaceOptions, valuesFor } from './playbook.ts'
 import { outputOf, type RunbookEnd, runIn, type RunOptions } from './run.ts'
 import { exampleSecrets, issueCertificates } from './secrets.ts'
 
@@ -32,35 +31,13 @@ export interface Site {
   discard(): void
 }
 
-export interface PlaceOptions {
-  /** The lab's name of a host, where the example has another. */
-  readonly hosts?: Readonly<Record<string, string>>
-  /** Hosts of the example that the lab lacks. They are taken out of `hosts`; the test takes them out of their roles. */
-  readonly without?: readonly string[]
-  /** Logs in as `adm`, who becomes root by a password. Default: the example's user. */
-  readonly sudoByPassword?: boolean
-}
-
 /** Copies the examples, and fills one in for a lab that is up. @param example a path in `playbooks/` */
 export async function placeExample(lab: Lab, example: string, options: PlaceOptions = {}): Promise<Site> {
-  const { hosts = {}, without = [] } = options
   const copy = mkdtempSync(join(tmpdir(), 'runbook-lab-'))
   cpSync(examplesFolder, copy, { recursive: true })
   const path = join(copy, example)
-  const server = lab.layout.hosts.find(host => host.storage === 'server')?.name ?? ''
-  const filled = fillExample(example, {
-    addressOf: host => (without.includes(host) ? '' : lab.host(hosts[host] ?? host).address),
-    sharedAddress: sharedAddress(lab.layout),
-    storageServer: lab.host(server).address,
-    storageFolder: storageMount,
-    names: { ucp: controllerName, dtr: registryName },
-    login: {
-      identityFile: lab.keyPath,
-      knownHosts: [lab.knownHostsPath],
-      ...(options.sudoByPassword && { user: 'adm', sudo: 'password', sudoPassword: `env:${sudoVariable}` }),
-    },
-  })
-  for (const host of without) filled.deleteIn(['hosts', host])
+  const filled = fillExample(example, valuesFor(lab, options))
+  for (const host of options.without ?? []) filled.deleteIn(['hosts', host])
   writeFileSync(path, String(filled))
   if (filled.has('registry')) await issueCertificates(join(copy, 'files'))
 
@@ -116,9 +93,8 @@ const onDebian13: Readonly<Record<string, readonly string[]>> = {
  */
 export async function raiseHosts(example: string, options: HostOptions = {}): Promise<Lab> {
   const { spare = [], without = [], quick = false } = options
-  const { hosts, storage, docker, ucp, registry } = valuesOf(readExample(example))
+  const { hosts, storage, ucp, registry } = valuesOf(readExample(example))
   const names = Object.keys(hosts).filter(name => !without.includes(name))
-  const enterpriseEngine = /docker-ee=\d+:([\d.]+)/.exec(docker?.install?.packages.join() ?? '')?.[1]
   await labDown()
   const lab = await labUp({
     hosts: [
@@ -127,7 +103,6 @@ export async function raiseHosts(example: string, options: HostOptions = {}): Pr
       ...(storage?.kind === 'nfs' && !quick ? ['nfs'] : []),
     ],
     images: ucp !== undefined,
-    ...(enterpriseEngine !== undefined && { engine: enterpriseEngine }),
   })
   if (registry) {
     const machines = lab.hosts.filter(host => host.name !== 'nfs')

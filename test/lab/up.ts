@@ -18,8 +18,8 @@ export interface UpOptions {
   readonly hosts?: readonly string[]
   /** Hosts with no stand-in images: quicker, for tests that need ssh and Docker only. */
   readonly images?: boolean
-  /** The version that the engines of Debian 12 give as theirs. Default: their own. */
-  readonly engine?: string
+  /** The version that engines of Debian 12 give as theirs. Default: `enterprise` on hosts with the stand-in images. */
+  readonly engine?: 'enterprise' | 'debian'
   readonly say?: (text: string) => void
 }
 
@@ -63,9 +63,8 @@ export async function raiseLab(options: UpOptions = {}): Promise<Layout> {
       return { root, roots, seed: options.images === false ? undefined : await imageSeed(of, root, say) }
     })
     await Promise.all(of.hosts.map(host => makeDisk(of, host, roots.get(host.release) ?? root, seed)))
-    for (const host of of.hosts)
-      if (options.engine !== undefined && host.release === 'bookworm')
-        renumberEngine(of, host, root, options.engine)
+    if ((options.engine ?? (seed === undefined ? 'debian' : 'enterprise')) === 'enterprise')
+      for (const host of of.hosts) if (host.release === 'bookworm') renumberEngine(of, host, root)
     writeKnownHosts(of)
     writeFileSync(statePath(of), JSON.stringify({ hosts: of.hosts.map(spelled) }))
     say(`switching on ${names(of)}`)
