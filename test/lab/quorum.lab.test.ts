@@ -73,14 +73,14 @@ describe.skipIf(reason !== undefined)('managers without their majority, on real 
     )
     expect((await etcdctl(lab, 'm1', 'cluster-health')).code).not.toBe(0)
     expect(await done('recover', 'lab.yml', '--without', 'm2,m3')).toMatch(/^-> ucp-quorum-loss/m)
-    await done('recover', 'ucp-quorum-loss', 'lab.yml', '--without', 'm2,m3', '--yes')
+    await done('recover', 'ucp-quorum-loss', 'lab.yml', '--without', 'm2,m3', '--yes-name', 'lab')
     await membersAre(['m1'])
   }, 900_000)
 
   test('both come back at once, believing in the old group: one after another becomes a manager again', async () => {
     for (const host of ['m2', 'm3']) await lab.host(host).start()
     expect(await done('recover', 'lab.yml')).toMatch(/^-> site-rejoin/m)
-    await done('recover', 'site-rejoin', 'lab.yml', '--yes')
+    await done('recover', 'site-rejoin', 'lab.yml', '--yes-name', 'lab')
     await membersAre(managers)
     expect(await done('apply', 'lab.yml', '--yes')).toMatch(/\b0 changes\b/)
   }, 900_000)

@@ -62,7 +62,7 @@ describe.skipIf(reason !== undefined)('a registry without its majority, on real 
 
   test('nothing is lost: every recipe is refused, none is pointed to', async () => {
     expect(await done('recover', 'lab.yml')).toContain('the hosts point to no recipe')
-    const end = await given('recover', 'dtr-majority-loss', 'lab.yml', '--yes')
+    const end = await given('recover', 'dtr-majority-loss', 'lab.yml', '--yes-name', 'lab')
     expect(end.code, end.out + end.err).toBe(refused)
     expect(end.err).toContain('RB0862')
   })
@@ -78,7 +78,7 @@ describe.skipIf(reason !== undefined)('a registry without its majority, on real 
       (await clusterStatus(lab, 'd1')) === undefined ? true : undefined,
     )
     expect(await done('recover', 'lab.yml')).toMatch(/^-> dtr-majority-loss/m)
-    const out = await done('recover', 'dtr-majority-loss', 'lab.yml', '--yes')
+    const out = await done('recover', 'dtr-majority-loss', 'lab.yml', '--yes-name', 'lab')
     expect(out).toContain('emergency-repair')
     await membersAreOn(['d1', 'd2', 'd3'])
     // The check's image comes whole by digest through every replica, or there would be a change.
@@ -87,11 +87,11 @@ describe.skipIf(reason !== undefined)('a registry without its majority, on real 
 
   test('two of three hosts without power: the survivor alone; then they come back', async () => {
     for (const host of ['d2', 'd3']) await lab.host(host).kill()
-    await done('recover', 'dtr-majority-loss', 'lab.yml', '--without', 'd2,d3', '--yes')
+    await done('recover', 'dtr-majority-loss', 'lab.yml', '--without', 'd2,d3', '--yes-name', 'lab')
     await membersAreOn(['d1'])
     for (const host of ['d2', 'd3']) await lab.host(host).start()
     expect(await done('recover', 'lab.yml')).toMatch(/^-> site-rejoin/m)
-    await done('recover', 'site-rejoin', 'lab.yml', '--yes')
+    await done('recover', 'site-rejoin', 'lab.yml', '--yes-name', 'lab')
     await membersAreOn(['d1', 'd2', 'd3'])
     expect(await done('apply', 'lab.yml', '--yes')).toMatch(/\b0 changes\b/)
   })

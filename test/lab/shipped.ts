@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
@@ -35,6 +35,8 @@ export interface Site {
 export async function placeExample(lab: Lab, example: string, options: PlaceOptions = {}): Promise<Site> {
   const copy = mkdtempSync(join(tmpdir(), 'runbook-lab-'))
   cpSync(examplesFolder, copy, { recursive: true })
+  // A user's own key is closed to others. Git keeps no such mode for the example's.
+  chmodSync(join(copy, 'everyday/keys/w1.key'), 0o600)
   const path = join(copy, example)
   const filled = fillExample(example, valuesFor(lab, options))
   for (const host of options.without ?? []) filled.deleteIn(['hosts', host])

@@ -58,7 +58,7 @@ describe.skipIf(reason !== undefined)('swarm-ha.yml as it ships, on real engines
     await done('apply', site.file, '--yes')
     expect(await nodes()).toEqual([member('m1'), member('m2'), member('m3'), ...workers])
     const pool = await lab.host('m1').exec(`docker info --format '{{json .Swarm.Cluster.DefaultAddrPool}}'`)
-    expect(pool.out.trim()).toBe('["10.200.0.0/16"]')
+    expect(pool.out.trim()).toBe('["10.20.0.0/16"]')
     expect(await done('apply', site.file, '--yes')).toMatch(/\b0 changes\b/)
     await done('status', site.file)
   })
@@ -85,14 +85,14 @@ describe.skipIf(reason !== undefined)('swarm-ha.yml as it ships, on real engines
       (await lab.host('m1').exec('docker node ls')).code === 0 ? undefined : true,
     )
     expect(await done('recover', site.file, '--without', 'm2,m4')).toMatch(/^-> swarm-quorum-loss/m)
-    await done('recover', 'swarm-quorum-loss', site.file, '--without', 'm2,m4', '--yes')
+    await done('recover', 'swarm-quorum-loss', site.file, '--without', 'm2,m4', '--yes-name', 'swarm-ha')
     expect(await nodes()).toEqual([member('m1'), ...workers])
   })
 
   test('those that were given up come back one after another', async () => {
     for (const host of ['m2', 'm4']) await lab.host(host).start()
     expect(await done('recover', site.file)).toMatch(/^-> site-rejoin/m)
-    await done('recover', 'site-rejoin', site.file, '--yes')
+    await done('recover', 'site-rejoin', site.file, '--yes-name', 'swarm-ha')
     expect(await nodes()).toEqual([member('m1'), member('m2'), member('m4'), ...workers])
     expect(await done('apply', site.file, '--yes')).toMatch(/\b0 changes\b/)
   })
