@@ -21,7 +21,7 @@ export interface FileChange {
 }
 
 /**
- * What is there, by `host:path`; null: there is no such file. A file that is not in it was not read. Of steps that edit a file the diff, by their
+ * What is there, by `host:path`; null: there is no such file. A file that is not in it was not read. Of steps that edit or copy a file the diff, by their
  * ids: nothing else of it leaves the host.
  */
 export type Present = ReadonlyMap<string, string | null>
@@ -60,7 +60,11 @@ function fileChange(step: Step, op: Extract<Op, { write: string }>, present: Pre
   if (isPrivate(op.mode) && hasSecret(op.content))
     return { ...what, added: 0, removed: 0, diff: '', note: 'its content is secret and not shown' }
   if (typeof op.content === 'object' && 'file' in op.content)
-    return { ...what, added: 0, removed: 0, diff: '', note: visible(`copy of ${showValue(op.content)}`) }
+    return {
+      ...what,
+      ...counted(present.get(step.id) ?? ''),
+      note: visible(`copy of ${showValue(op.content)}`),
+    }
   const before = present.get(`${host}:${path}`)
   const after = showValue(op.content)
   if (last?.path !== path || last.before !== before || last.after !== after)

@@ -1,5 +1,5 @@
 import { products } from '../../src/catalog/index.ts'
-import { presentFiles } from '../../src/workflow/review/planFile.ts'
+import { presentFiles } from '../../src/workflow/review/presentFiles.ts'
 import { survey } from '../../src/workflow/reach/survey.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import type { Digest, HostName, StepId } from '../../src/plan/step.ts'

@@ -1,14 +1,17 @@
 import { createHash } from 'node:crypto'
 import { answerTo, type Fact, type Facts } from '../../plan/fact.ts'
-import type { FactRef } from '../../plan/step.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Check, FactRef } from '../../plan/step.ts'
 import type { GitSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
 import { type Action, type Answer, type Deed, scriptOf, type Site } from './action.ts'
 import { Mistake, Undecided } from './mistake.ts'
+import { find } from './pages.ts'
 import { absolute, accountName } from './paths.ts'
 
 const LOOK_NAME = 'runbook-step-git'
+const REMOTE_BRANCH = 'refs/remotes/origin/'
 const SET_NAME = 'runbook-step-git-set'
 
 /** Whoever owns a checkout is asked as that user: git refuses those of others. */
@@ -49,6 +52,7 @@ fi
 as git -C "$path" config remote.origin.url "$url" &&
   as git -C "$path" config remote.origin.fetch '+refs/heads/*:refs/remotes/origin/*' &&
   as git -C "$path" fetch -q --tags --force origin || exit
+[ "$version" != refs/remotes/origin/HEAD ] || as git -C "$path" remote set-head origin --auto >/dev/null || exit
 if ! as git -C "$path" rev-parse -q --verify "$version^{commit}" >/dev/null; then
   echo "$url has no commit or tag \${version#refs/tags/}; branches are not followed" >&2
   exit 1
@@ -65,16 +69,18 @@ export GIT_TERMINAL_PROMPT=0
 ${AS}
 if [ -z "$owner" ] && [ -n "$new" ] && id -u -- "$new" >/dev/null 2>&1; then owner=$new; fi
 if command -v git >/dev/null; then cd / && as git ls-remote -- "$url" "$ref"; exit; fi
-case $url in http*) ;; *) echo 'git is not on this host' >&2; exit 3 ;; esac
+case $url in http*) command -v curl >/dev/null ;; *) false ;; esac || { echo no-git; exit; }
 said=$(curl -fsSL --max-time 20 --url "$url/info/refs?service=git-upload-pack" | tr '\\000' '\\n') && [ -n "$said" ] || exit 3
 printf '%s\\n' "$said" | sed -n "s|^[0-9a-f]*\\([0-9a-f]\\{40\\}\\) $ref$|\\1|p"`
 const BRANCH_NAME = 'runbook-step-git-branch'
 
+type Branch = { readonly commit: string; readonly lacksGit?: true }
+
 /** The newest commit of a branch; '' if there is no such branch. */
-export const branchFact: Fact<{ readonly commit: string }> = {
+export const branchFact: Fact<Branch> = {
   name: 'step.branch',
   about:
-    'The newest commit of args {branch} in the git repository at args {url}: {commit}, empty if there is no such branch.',
+    'The newest commit of args {branch} in the git repository at args {url}: {commit}, empty if there is no such branch; with {lacksGit: true} if the host cannot ask yet.',
   scope: 'host',
   probe: args => ({
     argv: [
@@ -87,6 +93,7 @@ export const branchFact: Fact<{ readonly commit: string }> = {
   }),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
+    if (stdout.trim() === 'no-git') return { commit: '', lacksGit: true }
     const [, commit] = /^([0-9a-f]{40})\b/.exec(stdout) ?? []
     return commit === undefined && stdout.trim() !== '' ? undefined : { commit: commit ?? '' }
   },
@@ -185,7 +192,7 @@ function refName(name: string, at: Mistake['path']): string {
 }
 
 /**
- * The commit that a branch is at, as the plan pins it.
+ * Returns the commit that a branch is at. On a host without git, returns the branch: an earlier step may install git.
  * @param isForPeople where nobody asked the repository, the branch itself will do
  * @throws Mistake, Undecided
  */
@@ -196,8 +203,8 @@ function newestOf(
   isForPeople: boolean,
   at: Mistake['path'],
 ): string {
-  const seen = answerTo<{ readonly commit: string }>(ref, facts)
-  if (!seen && isForPeople && branch !== 'HEAD') return `refs/remotes/origin/${branch}`
+  const seen = answerTo<Branch>(ref, facts)
+  if (seen ? seen.lacksGit : isForPeople) return REMOTE_BRANCH + branch
   if (!seen) throw new Undecided(`${ref.host} has to ask the repository where '${branch}' is`, ref)
   if (seen.commit !== '') return seen.commit
   throw new Mistake(
@@ -206,6 +213,25 @@ function newestOf(
     `the repository has no branch '${branch}'`,
     'a tag is a version',
   )
+}
+
+/** Warns of a checkout whose commit the plan cannot name, because its host has no git yet. */
+export function findUnpinnedBranch(check: Check, path: Finding['path']): readonly Finding[] {
+  const version = check.fact === gitFact.name ? textArg(check.args, 'version') : ''
+  if (!version.startsWith(REMOTE_BRANCH)) return []
+  const { host } = check
+  const message = `git is not on ${host} yet, so the commit of '${version.slice(REMOTE_BRANCH.length)}' is known only when the step runs`
+  return [
+    {
+      ...find(
+        'RB0961',
+        path,
+        message,
+        'an earlier step has to install git; `version` names a fixed commit or tag',
+      ),
+      host,
+    },
+  ]
 }
 
 /** Checkouts on the twin are files that say what they are of. */
@@ -234,7 +260,7 @@ const answerGit: Answer = (line, host, estate) => {
 export const git: Action<GitSpec> = {
   title: 'Check out a git repository',
   does: 'Fetches the repository and checks out one commit or tag. Of a branch, the plan names the newest commit, and that one is checked out; if the branch moves before the apply, it stops with exit code 13. Files that somebody changed there make the step fail; they are never thrown away.',
-  care: 'The host needs git, and its own access to the repository.',
+  care: 'The host needs git, and its own access to the repository. If an earlier step installs git, the plan cannot name the commit of a branch yet (RB0961).',
   facts: [gitFact, branchFact],
   deed: gitDeed,
   touches: () => ({ goalPaths: true }),

@@ -180,6 +180,13 @@ export const pages: readonly RulePage[] = [
     why: '`rollback` cannot bring back a deleted file, folder, user, group or package. Plans and approval rules therefore treat the step as irreversible, and `risk:` cannot lower that.',
     fix: 'Delete `risk:` from the step.',
   },
+  {
+    code: 'RB0961',
+    severity: 'warning',
+    title: 'The commit of a branch is known only when the step runs',
+    why: 'The host has no git yet, so it cannot ask the repository while the plan is made. The step checks out the commit that is newest when it runs. Hosts get different commits if the branch moves during the run; the next apply brings them to the same one.',
+    fix: 'Nothing, if an earlier step installs git. To review the commit first, apply that step alone with `--only`, or name the commit under `version`.',
+  },
 ]
 
 export const find = finder(pages)

@@ -11,6 +11,7 @@ import { type Entry, entriesOf, groupsOf, sameFile } from './entries.ts'
 import { type Language, looseLanguage } from './expression.ts'
 import { languageFor, varsOf, type MadeSteps, type Making, makeSteps, placeOf } from './make.ts'
 import { Mistake } from './mistake.ts'
+import { findUnpinnedBranch } from './git.ts'
 import { HostScopes } from './hostScopes.ts'
 import { changeFindings } from './onChange.ts'
 import { find } from './pages.ts'
@@ -154,7 +155,9 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   if ((topology.steps ?? []).length === 0) return []
   const { made, findings: wrong, undecided } = makeSteps(topology, facts)
   const fixed = made.flatMap(({ path, steps }) =>
-    steps.flatMap(({ goal, host }) => goal.flatMap(check => neverEnabled(check, path, host, facts))),
+    steps.flatMap(({ goal, host }) =>
+      goal.flatMap(check => [...neverEnabled(check, path, host, facts), ...findUnpinnedBranch(check, path)]),
+    ),
   )
   const known = new Set(makeSteps(topology, new Map()).findings.map(placeOf))
   const chosen = topology.only?.hosts ?? Object.keys(topology.hosts)

@@ -13,8 +13,10 @@ import { guardQuorums } from '../../workflow/reach/quorumGuard.ts'
 import { readHosts, requireAllowed, requireReachable } from '../../workflow/reach/readHosts.ts'
 import { offline, type Survey } from '../../workflow/reach/survey.ts'
 import { keptDurations } from '../../workflow/review/durations.ts'
-import { presentFiles, render, reportOfSaved, saveDocument, toSave } from '../../workflow/review/planFile.ts'
-import { rehearsePlan, simulatedHosts, surveySimulated, teller } from '../../workflow/review/rehearsal.ts'
+import { planAfter } from '../../workflow/review/planAfter.ts'
+import { render, reportOfSaved, saveDocument, toSave } from '../../workflow/review/planFile.ts'
+import { presentFiles } from '../../workflow/review/presentFiles.ts'
+import { rehearsePlan, simulatedHosts, teller } from '../../workflow/review/rehearsal.ts'
 import { age, readSnapshot, surveyOf } from '../../workflow/review/snapshot.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -113,9 +115,9 @@ async function look(
     return { seen, saved: toSave(playbook, seen, 'snapshot', { at: snapshot.seen.at }) }
   }
   if (args.offline && after !== undefined) {
-    const { estate } = await simulatedHosts(playbook, after)
-    const seen = withCertificates(await surveySimulated(playbook, estate), playbook)
-    return { seen, saved: toSave(playbook, seen, 'offline', { after: after.file }) }
+    const { seen: simulated, present } = await planAfter(playbook, after)
+    const seen = withCertificates(simulated, playbook)
+    return { seen, saved: toSave(playbook, seen, 'offline', { after: after.file, present }) }
   }
   if (args.offline) {
     const seen = withCertificates(

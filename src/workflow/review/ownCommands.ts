@@ -1,3 +1,4 @@
+import { commandsOf } from '../../plan/effects.ts'
 import type { Plan, Step, Value } from '../../plan/step.ts'
 import type { Estate, Model } from '../../twin/estate.ts'
 import type { Line } from '../../hosts/session.ts'
@@ -28,7 +29,7 @@ export function ownCommands(plan: Plan, models: readonly Model[], estate: Estate
     answerOf(models, { argv, env: {} }, host, copy) !== undefined
   for (const step of plan.steps) {
     if (step.kind !== 'step.command') continue
-    const isModelled = commandsOf(step).every(argv => isKnown(step.host, argv))
+    const isModelled = argumentsOf(step).every(argv => isKnown(step.host, argv))
     const asked = step.goal.flatMap(({ host, args, is }) => {
       const [words, exit, output] = [member(args, 'argv'), member(is, 'exit'), member(is, 'output')]
       if (!isWords(words) || typeof exit !== 'number' || (isModelled && isKnown(host, words))) return []
@@ -36,7 +37,7 @@ export function ownCommands(plan: Plan, models: readonly Model[], estate: Estate
     })
     if (isModelled && asked.length === 0) continue
     taken.push(step.id)
-    for (const argv of commandsOf(step)) runs.set(keyOf(step.host, argv), { step, isModelled })
+    for (const argv of argumentsOf(step)) runs.set(keyOf(step.host, argv), { step, isModelled })
     for (const { key, exit, output } of asked) looks.set(key, { step, exit, output })
   }
   return {
@@ -81,8 +82,8 @@ function answerOf(models: readonly Model[], line: Line, host: string, estate: Es
   return undefined
 }
 
-function commandsOf(step: Step): readonly (readonly string[])[] {
-  return step.run.flatMap(op => ('exec' in op && isWords(op.exec.argv) ? [op.exec.argv] : []))
+function argumentsOf(step: Step): readonly (readonly string[])[] {
+  return commandsOf(step).flatMap(({ argv }) => (isWords(argv) ? [argv] : []))
 }
 
 function isWords(words: unknown): words is readonly string[] {

@@ -2,10 +2,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { stableFacts } from '../../catalog/compile.ts'
 import { products } from '../../catalog/index.ts'
-import { member, shown } from '../../catalog/os/text.ts'
-import { canonical } from '../../plan/canonical.ts'
 import { decodeText } from '../../plan/encoding.ts'
-import { factKey } from '../../plan/fact.ts'
 import type { Paces } from '../../plan/pace.ts'
 import { preview } from '../../plan/preview.ts'
 import type { Rehearsed } from '../../plan/rehearsed.ts'
@@ -17,14 +14,8 @@ import {
   type SavedPlan,
   savedPlan,
 } from '../../plan/saved.ts'
-import { showValue } from '../../plan/show.ts'
-import type { FactRef } from '../../plan/step.ts'
-import { observe } from '../../run/observe.ts'
-import type { Sessions, World } from '../../run/world.ts'
-import { editDiff, editedFile, hasSecret, isPrivate } from '../../views/fileChange.ts'
 import { planDocument } from '../../views/json.ts'
 import type { Paint } from '../../views/layout.ts'
-import { maskedBefore } from '../../views/masked.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
 import { type PlanReport, planText } from '../../views/text.ts'
 import { factsOf } from '../reach/connect.ts'
@@ -132,90 +123,6 @@ export async function render(
     case 'runbook.md':
       return (await import('../../views/paper.ts')).planPaper(report, factsOf(products))
   }
-}
-
-/** A file that a step will write. */
-interface Written {
-  readonly ref: FactRef
-  readonly name: string
-  readonly isThere: boolean
-  readonly isPrivate: boolean
-  readonly after: string
-}
-
-/**
- * Asks for the text of the files that will be written, unless a secret is part of it: what is there now may be the secret of yesterday, which
- * no mask knows. Only for showing. What is known not to be there is not asked for.
- */
-export async function presentFiles(
-  seen: Survey,
-  world: World,
-  sessions: Sessions,
-): Promise<SavedPlan['present']> {
-  const outlooks = new Map(preview(seen.plan, seen.facts).map(outlook => [outlook.step, outlook.will]))
-  const files = seen.plan.steps
-    .filter(step => outlooks.get(step.id) !== 'hold')
-    .flatMap(step =>
-      step.run.flatMap((op): Written[] => {
-        if (!('write' in op) || hasSecret(op.content)) return []
-        const host = op.on ?? step.host
-        const path = op.replaces ?? op.write
-        const args = { path }
-        const known = step.goal
-          .filter(check => check.host === host && canonical(check.args ?? null) === canonical(args))
-          .map(check => seen.facts.get(factKey(check)))
-        const modes = [op.mode, ...known.map(fact => shown(member(fact, 'mode') ?? '0644'))]
-        return [
-          {
-            ref: { fact: 'os.filetext', host, args },
-            name: `${host}:${path}`,
-            isThere: !known.includes(null),
-            isPrivate: modes.some(isPrivate),
-            after: showValue(op.content),
-          },
-        ]
-      }),
-    )
-  const edits = seen.plan.steps.flatMap(step => {
-    const check = outlooks.get(step.id) === 'hold' ? undefined : editedFile(step)
-    if (check === undefined) return []
-    const { host, args = null } = check
-    const path = shown(member(args, 'path'))
-    return [
-      {
-        step: step.id,
-        path,
-        before: { fact: 'os.filetext', host, args: { path } },
-        after: { fact: 'step.edited', host, args },
-      },
-    ]
-  })
-  const { facts } = await observe(
-    [
-      ...files.flatMap(({ ref, isThere }) => (isThere ? [ref] : [])),
-      ...edits.flatMap(({ before, after }) => [before, after]),
-    ],
-    world,
-    sessions,
-  )
-  const diffs = edits.flatMap(({ step, path, before, after }): [string, string][] => {
-    const old = facts.get(factKey(before))
-    const made = facts.get(factKey(after))
-    const [was, text] = [old === null ? null : member(old, 'text'), member(made, 'text')]
-    if ((was !== null && typeof was !== 'string') || typeof text !== 'string') return []
-    const hidden = (words: string): string => world.redact.text(words)
-    const isOwn = isPrivate(shown(member(made, 'mode')))
-    return [[step, editDiff(path, was === null ? null : hidden(was), hidden(text), isOwn)]]
-  })
-  return Object.fromEntries([
-    ...diffs,
-    ...files.flatMap(({ ref, name, isThere, isPrivate: isOwn, after }): [string, string | null][] => {
-      const answer = isThere ? facts.get(factKey(ref)) : null
-      if (answer === null) return [[name, null]]
-      const text = typeof answer === 'object' && 'text' in answer ? answer.text : undefined
-      return typeof text === 'string' ? [[name, maskedBefore(world.redact.text(text), after, isOwn)]] : []
-    }),
-  ])
 }
 
 /** A file's content when it says that it is a saved plan; undefined for anything else, a playbook above all. */

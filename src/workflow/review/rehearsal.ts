@@ -5,9 +5,9 @@ import { findPinnedText } from '../../plan/encoding.ts'
 import { preview } from '../../plan/preview.ts'
 import type { Rehearsed } from '../../plan/rehearsed.ts'
 import type { Level } from '../../plan/saved.ts'
-import type { Digest, Json, Plan } from '../../plan/step.ts'
+import type { Check, Digest, Json, Plan, Step } from '../../plan/step.ts'
 import { createRedact } from '../../run/redact.ts'
-import { openSessions } from '../../run/world.ts'
+import { openSessions, type World } from '../../run/world.ts'
 import { pairCases, playAll } from '../../twin/cases.ts'
 import { virtualClock } from '../../twin/clock.ts'
 import { connectTwin } from '../../twin/connect.ts'
@@ -15,6 +15,7 @@ import type { Estate } from '../../twin/estate.ts'
 import { type Fault, faultKinds } from '../../twin/faults.ts'
 import { play, type Stage } from '../../twin/play.ts'
 import { rehearse } from '../../twin/rehearse.ts'
+import { failureLine, lastLines } from '../../views/failure.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { leaveOut } from '../reach/leaveOut.ts'
@@ -32,6 +33,8 @@ const WIDTH = 10
 export interface SimulatedHosts {
   readonly from: string
   readonly estate: Estate
+  /** Goals of the earlier playbook's steps that the simulation cannot show, and that are taken to hold. */
+  readonly assumed?: readonly Check[]
 }
 
 export interface Draw {
@@ -69,26 +72,69 @@ export async function simulatedHosts(
   const old = { ...bareEstate(after.topology), clockMs: DAY_MS }
   const estate = { ...old, hosts: { ...fresh.hosts, ...old.hosts } }
   const { plan } = await surveySimulated(after, estate)
-  const { run, estate: left } = await play(plan, withOwn(plan, stageFor(after, estate)).stage, {})
-  if (run.outcome !== 'done')
-    throw new Quit(
-      'refused',
-      `${after.file} could not be applied to pretended hosts: the run ${run.outcome ?? 'did not end'}`,
+  return { from: `what ${after.file} leaves`, ...(await applyEarlier(after, plan, estate)) }
+}
+
+/**
+ * Applies the plan of an earlier playbook. That playbook is known to work on real hosts, so one of its own steps that fails here
+ * needs something that is not simulated, such as a program or a port: the step is skipped and its goal assumed.
+ */
+async function applyEarlier(
+  playbook: ValidPlaybook,
+  plan: Plan,
+  bare: Estate,
+): Promise<Omit<SimulatedHosts, 'from'>> {
+  const withoutHost = ({ id, host }: Step): string => id.replace(`@${host}`, '')
+  const skipped = new Set<string>()
+  const isSkipped = (step: Step): boolean => skipped.has(withoutHost(step))
+  const taken = new Set(ownCommands(plan, stageFor(playbook, bare).models, bare).taken)
+  for (let estate = bare; ;) {
+    const steps = plan.steps.map(step =>
+      isSkipped(step) ? { ...step, requires: [], goal: [], run: [] } : step,
     )
-  // Names of jobs belong to that run: the next one is another.
-  for (const host of Object.values(left.hosts)) host.jobs = {}
-  return { from: `what ${after.file} leaves`, estate: left }
+    const ended = await play({ ...plan, steps }, withOwn(plan, stageFor(playbook, estate)).stage, {})
+    estate = ended.estate
+    // The next run has other job names.
+    for (const host of Object.values(estate.hosts)) host.jobs = {}
+    if (ended.run.outcome === 'done')
+      return {
+        estate,
+        assumed: plan.steps.flatMap(step => (isSkipped(step) || taken.has(step.id) ? step.goal : [])),
+      }
+    const failureOf = (step: Step) => ended.run.steps.get(step.id)?.failure
+    const failed = plan.steps.filter(step => failureOf(step) !== undefined)
+    const fatal = failed.find(step => !/^steps?\./.test(step.kind) || isSkipped(step))
+    const failure = fatal && failureOf(fatal)
+    if (fatal !== undefined || failed.length === 0)
+      throw new Quit(
+        'refused',
+        `${playbook.file} could not be applied to pretended hosts: ${
+          failure === undefined
+            ? `the run ${ended.run.outcome ?? 'did not end'}`
+            : [`step "${fatal?.title ?? ''}" failed: ${failureLine(failure)}`, ...lastLines(failure)].join(
+                '\n',
+              )
+        }`,
+        'plan without --after, or against a snapshot of the real hosts: runbook inspect, then --from',
+      )
+    for (const step of failed) skipped.add(withoutHost(step))
+  }
+}
+
+/** Returns the world in which planning reads a copy of simulated hosts. */
+export function simulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
+  const stage = stageFor(playbook, estate)
+  const clock = virtualClock(estate.clockMs)
+  const connect = connectTwin(structuredClone(estate), stage.models, clock)
+  const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
+  return { ...stage, hosts: playbook.topology.hosts, connect, clock, ask, redact: createRedact() }
 }
 
 /** What planning would see of pretended hosts. Nothing on them is changed. */
 export async function surveySimulated(playbook: ValidPlaybook, estate: Estate): Promise<Survey> {
   const { topology, without } = playbook
-  const stage = stageFor(playbook, estate)
-  const clock = virtualClock(estate.clockMs)
-  const connect = connectTwin(structuredClone(estate), stage.models, clock)
-  const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-  const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-  const sessions = openSessions(topology.hosts, connect)
+  const world = simulatedWorld(playbook, estate)
+  const sessions = openSessions(topology.hosts, world.connect)
   return leaveOut(await survey(topology, playbook.digest, products, world, sessions, without), without)
 }
 

@@ -8,10 +8,12 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { branchFact, gitFact } from '../../../src/catalog/steps/git.ts'
 import { makeSteps } from '../../../src/catalog/steps/make.ts'
+import { findings } from '../../../src/catalog/steps/rules.ts'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { GitSpec } from '../../../src/playbook/steps.ts'
-import { runReal } from './real.ts'
+import { runReal, seeReal } from './real.ts'
+import { runWithStubs } from './stubs.ts'
 import { made, stageOf, step, topologyOf, wrong } from './toy.ts'
 
 describe('a checkout', () => {
@@ -128,8 +130,27 @@ describe('a checkout', () => {
     const opsOf = (branch: string) =>
       makeSteps(topologyOf([step(follow(branch))]), new Map()).made[0]?.steps[0]?.run
     expect(JSON.stringify(opsOf('master'))).toContain('"refs/remotes/origin/master"')
-    expect(opsOf('HEAD')).toMatchObject([{ ask: expect.stringContaining('By hand on m1') as string }])
+    expect(JSON.stringify(opsOf('HEAD'))).toContain('"refs/remotes/origin/HEAD"')
   })
+
+  it.each(['master', 'HEAD'])(
+    'is planned with a warning where git comes later, and gets the newest of %s',
+    branch => {
+      const spec = follow(branch, { path: `${root}/srv/late-${branch}` })
+      const ref = {
+        fact: branchFact.name,
+        host: 'm1',
+        args: { url: spec.url, branch, path: spec.path, owner: '' },
+      }
+      const withoutGit = runWithStubs([{ exec: branchFact.probe(ref.args), timeoutSeconds: 9 }], {})
+      const known = new Map([[factKey(ref), branchFact.parse(withoutGit, ref.args) ?? null]])
+      expect(findings(topologyOf([step(spec)]), known).map(({ code }) => code)).toEqual(['RB0961'])
+      const { run, goal } = made(spec, {}, known)
+      expect(run.map(op => 'exec' in op && runReal(op.exec).code)).toEqual([0])
+      expect(seeReal(gitFact, goal[0]?.args)).toBe('same')
+      expect(readFileSync(`${spec.path}/file`, 'utf8')).toBe('two')
+    },
+  )
 
   it('asks a server on the web where the host has no git yet', async () => {
     const [one = '', two = ''] = commits

@@ -2,7 +2,7 @@ import { beforeAll, expect, it } from 'vitest'
 import { loadStepTools } from '../../../src/catalog/steps/tools.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import { fileChanges } from '../../../src/views/fileChange.ts'
-import { presentFiles } from '../../../src/workflow/review/planFile.ts'
+import { presentFiles } from '../../../src/workflow/review/presentFiles.ts'
 import { stageOf, step, topologyOf } from '../../catalog/steps/toy.ts'
 
 beforeAll(loadStepTools)
