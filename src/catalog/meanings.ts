@@ -1,3 +1,5 @@
+import { serviceMeanings } from './serviceMeanings.ts'
+
 /** What a line of output usually means, for the end of a run that failed. */
 export interface Meaning {
   readonly said: RegExp
@@ -6,6 +8,7 @@ export interface Meaning {
 
 /** Lines that users of the vendor's tools have captured, the narrower ones first. */
 export const meanings: readonly Meaning[] = [
+  ...serviceMeanings,
   {
     said: /replicas that are not working correctly|Unhealthy replicas:/,
     means:
@@ -51,7 +54,7 @@ export const meanings: readonly Meaning[] = [
       'something else listens on those ports of the host (`ss -lntp`), or a firewall closes them; on Red Hat and CentOS also where container-selinux is missing or old',
   },
   {
-    said: /port 80 and port 443 are open|port is already allocated|address already in use/,
+    said: /port 80 and port 443 are open|port is already allocated|address already in use|EADDRINUSE/i,
     means: 'something else listens on that port of the host: `ss -lntp` shows what',
   },
   {
@@ -99,7 +102,7 @@ export const meanings: readonly Meaning[] = [
     means: 'the disk of that host is full: `df -h` and `docker system df` there',
   },
   {
-    said: /x509: certificate (has expired|is not yet valid)/,
+    said: /(x509|SSL certificate problem): certificate (has expired|is not yet valid)/,
     means: 'a certificate is out of date, or the clock of one host is wrong',
   },
   {
@@ -108,7 +111,7 @@ export const meanings: readonly Meaning[] = [
       'the certificate is for another name than the one that was asked: have it issued for that name or address too, or ask by the name that it has',
   },
   {
-    said: /x509: certificate signed by unknown authority/,
+    said: /x509: certificate signed by unknown authority|SSL certificate problem: (unable to get local issuer|self.signed)/,
     means: 'that host does not trust the certificate: its CA is missing there, or another one answers',
   },
   {
@@ -130,7 +133,7 @@ export const meanings: readonly Meaning[] = [
     means: 'the image is not in that repository, or pulling it needs a login',
   },
   {
-    said: /Temporary failure (in name resolution|resolving)|no such host/,
+    said: /Temporary failure (in name resolution|resolving)|no such host|could not resolve (host|address)|host not found in upstream|Failed to resolve server|Name or service not known/i,
     means: 'the host cannot resolve a name: /etc/resolv.conf there',
   },
   {
@@ -154,7 +157,7 @@ export const meanings: readonly Meaning[] = [
     means: 'nothing listens there: the service is down, still starting, or on another port',
   },
   {
-    said: /i\/o timeout|connection timed out|No route to host/i,
+    said: /i\/o timeout|connection timed out|No route to host|Network is unreachable|TLS handshake timeout|Client\.Timeout exceeded/i,
     means: 'a firewall or a route is in the way between two hosts',
   },
 ]

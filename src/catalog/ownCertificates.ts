@@ -159,8 +159,12 @@ function chainFindings(
     const last = one
     seen.add(last)
     if (authorities.some(({ raw }) => raw.equals(last.raw))) return []
-    if (authorities.some(authority => signed(authority, last))) return []
-    const next = chain.find(other => other !== last && signed(other, last))
+    const authority = authorities.find(other => signed(other, last))
+    const next = authority ?? chain.find(other => other !== last && signed(other, last))
+    const flaw = next && findSignatureFlaw(next, last)
+    if (flaw !== undefined)
+      return [find('RB0215', at, flaw, 'have it issued again by a certificate authority, with SHA-256')]
+    if (authority !== undefined) return []
     if (next === undefined) {
       const sameName = [...chain, ...authorities].some(
         other => other !== last && other.subject === last.issuer,
@@ -183,6 +187,22 @@ function chainFindings(
   return []
 }
 
+/** Object identifiers, in DER, of signatures with MD5 or SHA-1: RSA with each, and ECDSA with SHA-1. */
+const WEAK_SIGNATURES = ['06092a864886f70d010104', '06092a864886f70d010105', '06072a8648ce3d0401']
+/** The version field of an X.509 v3 certificate, in DER. */
+const VERSION_3 = Buffer.from('a003020102', 'hex')
+
+/** Returns why Go refuses a signature that OpenSSL verifies; undefined if it does not. */
+function findSignatureFlaw(issuer: X509Certificate, certificate: X509Certificate): string | undefined {
+  // Version, serial number and signature algorithm are a certificate's first fields.
+  const head = ({ raw }: X509Certificate): Buffer => raw.subarray(0, 56)
+  if (WEAK_SIGNATURES.some(oid => head(certificate).includes(Buffer.from(oid, 'hex'))))
+    return `${subjectOf(certificate)} is signed with SHA-1 or MD5, which Docker refuses`
+  if (!issuer.ca && head(issuer).includes(VERSION_3))
+    return `${subjectOf(certificate)} is signed by ${subjectOf(issuer)}, which is not marked as a certificate authority (CA:TRUE)`
+  return undefined
+}
+
 const SERVER_AUTH = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0']
 
 function serves(certificate: X509Certificate): boolean {
@@ -194,16 +214,24 @@ function signed(by: X509Certificate, one: X509Certificate): boolean {
   return one.checkIssued(by) && one.verify(by.publicKey)
 }
 
+/** Matches a name as Go does, and so every Docker client: never by the common name, and a wildcard only as the whole first label. */
+function isIssuedFor(certificate: X509Certificate, name: string): boolean {
+  const match = isAddress(name)
+    ? certificate.checkIP(name)
+    : certificate.checkHost(name.replace(/\.$/, ''), { subject: 'never', partialWildcards: false })
+  return match !== undefined
+}
+
 function nameFindings({ path, names }: Named, own: X509Certificate): readonly Finding[] {
-  const missing = names.filter(
-    name => (isAddress(name) ? own.checkIP(name) : own.checkHost(name)) === undefined,
-  )
+  const missing = names.filter(name => !isIssuedFor(own, name))
   if (missing.length === 0) return []
   return [
     find(
       'RB0216',
       [...path, 'cert'],
-      `the certificate is not for ${missing.join(', ')}, but for ${own.subjectAltName ?? subjectOf(own)}`,
+      own.subjectAltName === undefined
+        ? `the certificate is not for ${missing.join(', ')}: it has no subject alternative names, and Docker ignores its common name ${subjectOf(own)}`
+        : `the certificate is not for ${missing.join(', ')}, but for ${own.subjectAltName}`,
       'have one issued with these as subject alternative names',
     ),
   ]
@@ -260,7 +288,7 @@ export const pages: readonly RulePage[] = [
     ...common,
     code: 'RB0216',
     title: 'A certificate is for other names',
-    why: `Clients compare the name that they connect to. The registry's is that of \`dtr.externalUrl\` and of the balancer; UCP's that of the balancer and, where there is a registry, the address of each manager, by which the registry asks it. ${later}`,
+    why: `Clients compare the name that they connect to with the subject alternative names; the common name does not count. The registry's is that of \`dtr.externalUrl\` and of the balancer; UCP's that of the balancer and, where there is a registry, the address of each manager, by which the registry asks it. ${later}`,
     fix: 'Have the certificate issued for all of these names. If something in front of the cluster shows another certificate, accept the finding.',
   },
   {

@@ -17,6 +17,7 @@ import { pages as certificatePages } from './ownCertificates.ts'
 import { recoverPages } from './recover/pages.ts'
 import { pages as osSeen } from './os/preflight.ts'
 import { formerPages } from './registry/former.ts'
+import { upstreamPages } from './registry/mirror.ts'
 import * as registry from './registry/rules.ts'
 import { pages as registrySeen } from './registry/findings.ts'
 import { pages as stepPages } from './steps/pages.ts'
@@ -67,6 +68,7 @@ const seenPages = [
   balancerSeen,
   registrySeen,
   formerPages,
+  upstreamPages,
   withoutPages,
   recoverPages,
   majorityPages,

@@ -12,7 +12,7 @@ import {
   realpathSync,
   statSync,
 } from 'node:fs'
-import { dirname, isAbsolute, join, sep } from 'node:path'
+import { basename, dirname, isAbsolute, join, sep } from 'node:path'
 import { digest } from '../plan/canonical.ts'
 import { toUtf8, utf16OrderOf } from '../plan/encoding.ts'
 import type { Finding } from '../plan/finding.ts'
@@ -39,6 +39,8 @@ export interface Loaded {
   readonly source: string
   /** Everything found, sorted by line. */
   readonly diagnostics: readonly Diagnostic[]
+  /** The diagnostics as findings, for a plan. Present with the topology. */
+  readonly findings?: readonly Finding[]
   /** Present only when no diagnostic is an error. */
   readonly topology?: Topology
   /** Of the topology: it changes when the meaning does, not when a comment or the order of hosts does. */
@@ -108,15 +110,26 @@ export function readPlaybook(
     )
   let known: Digest | undefined
   const under = (held: Rules): Loaded => {
-    const diagnostics = sorted([
-      ...placed,
-      ...sources.diagnostics,
-      ...place([...findings, ...held(topology)]),
-    ])
-    const good = hasErrors(diagnostics) ? {} : { topology, digest: (known ??= digest(topology)) }
+    const ofText = [...placed, ...sources.diagnostics]
+    const ofRules = [...findings, ...held(topology)]
+    const diagnostics = sorted([...ofText, ...place(ofRules)])
+    const good = hasErrors(diagnostics)
+      ? {}
+      : { topology, digest: (known ??= digest(topology)), findings: [...ofText.map(toFinding), ...ofRules] }
     return { file, source, diagnostics, place, under, ...good }
   }
   return under(rules)
+}
+
+/** A problem of the text has no path, so its message names the line. */
+function toFinding({ code, severity, message, help, file, line }: Diagnostic): Finding {
+  return {
+    code,
+    severity,
+    path: [],
+    message: `${basename(file)}:${line}: ${message}`,
+    ...(help !== undefined && { help }),
+  }
 }
 
 function inSource(finding: Finding, source: Source): Diagnostic {

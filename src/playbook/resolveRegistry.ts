@@ -10,7 +10,7 @@ export function resolveRegistry(
   pin: Pin,
 ): RegistrySpec | undefined {
   if (registry === undefined) return undefined
-  const { certificates, users, tokenServer, mirrorOf, image, port = 5000 } = registry
+  const { certificates, users, tokenServer, mirrorOf, image, redirect, foreignLayers, port = 5000 } = registry
   const [first = ''] = registry.hosts
   const front = balancer?.registry ?? { name: hosts[first]?.address ?? first, port }
   const scheme = certificates === undefined ? 'http' : 'https'
@@ -38,6 +38,8 @@ export function resolveRegistry(
     uid: registry.uid ?? 5000,
     ...(mirrorOf !== undefined && { mirrorOf: resolveMirror(mirrorOf) }),
     ...(image !== undefined && { image }),
+    ...(redirect !== undefined && { redirect }),
+    ...(foreignLayers !== undefined && { foreignLayers }),
   }
 }
 
@@ -56,9 +58,12 @@ function resolveTokenServer(
   }
 }
 
-function resolveMirror({ url, username, password }: MirroredRegistry): NonNullable<RegistrySpec['mirrorOf']> {
+function resolveMirror(mirror: MirroredRegistry): NonNullable<RegistrySpec['mirrorOf']> {
+  const { url, username, password } = mirror
+  const testImage = mirror.testImage ?? (/\.docker\.io\/?$/.test(url) ? 'library/hello-world' : undefined)
   return {
     url: url.replace(/\/$/, ''),
+    ...(testImage !== undefined && { testImage }),
     ...(username !== undefined &&
       password !== undefined && { login: { username, password: { secret: password } } }),
   }

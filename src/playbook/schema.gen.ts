@@ -102,8 +102,8 @@ export type CommandAction =
        * Absolute path that exists once the command has done its work. May contain `${{ … }}`.
        */
       creates?: string
-      unless?: CommandLineSpec
-      undo?: CommandLineSpec
+      unless?: CommandLineSpec1
+      undo?: CommandLineSpec2
       /**
        * Time limit. After it, the command is stopped and the step fails.
        */
@@ -505,7 +505,7 @@ export type WaitForAction =
        */
       address?: string
       http?: HttpLook
-      command?: Look
+      command?: Look1
       /**
        * Time limit. After it, the step fails.
        */
@@ -1075,6 +1075,16 @@ export interface RegistrySection {
    */
   image?: string
   tokenServer?: TokenServer
+  /**
+   * Whether clients are redirected to the object store for layers. That relieves the members, but every client must reach the store and trust its certificate. Default: true for Amazon S3; false for S3 with an `endpoint` and for Swift.
+   */
+  redirect?: boolean
+  /**
+   * URL prefixes at which images may keep layers outside the registry, as Windows base images do. A push that names another URL is refused. Default: `https://mcr.microsoft.com/` and `https://go.microsoft.com/`.
+   *
+   * Items: Start of a URL, at least up to the slash after the host.
+   */
+  foreignLayers?: string[]
 }
 /**
  * Who may log in, with their passwords. All of them may pull and push everything. Without users, anybody may.
@@ -1101,6 +1111,10 @@ export interface MirroredRegistry {
    * Password or access token there. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
    */
   password?: string
+  /**
+   * An image of the other registry, `repository[:tag]`. Its manifest is fetched through each member after a restart. Default: `library/hello-world` for Docker Hub, else none.
+   */
+  testImage?: string
 }
 /**
  * Another server says who may pull and push what: clients get a token there. In place of `users`.
@@ -1617,7 +1631,7 @@ export interface OwnStep {
    */
   forEach?: string | unknown[] | {}
   /**
-   * What it may cost. `interrupts`: a service is unavailable for a while. `irreversible`: it cannot be undone.
+   * What it may cost. `interrupts`: a service is unavailable for a while. `irreversible`: it cannot be undone. A step that deletes (`state: absent`, `prune`, `replaces`) is always irreversible.
    */
   risk?: 'none' | 'interrupts' | 'irreversible'
   /**
@@ -1697,7 +1711,7 @@ export interface CommandLineSpec {
   shell?: string
 }
 /**
- * A command that only reads, so it can run at any time. Exit code 0 means that all is well.
+ * A read-only command, optionally with its expected output, that succeeds once the step is done. It is checked before and after the step.
  */
 export interface Look {
   /**
@@ -1716,6 +1730,40 @@ export interface Look {
    * Expected output, without surrounding white space. Default: any. May contain `${{ … }}`.
    */
   output?: string
+}
+/**
+ * A command: a list of arguments, or text for `sh`.
+ */
+export interface CommandLineSpec1 {
+  /**
+   * The command as a list of arguments, run without a shell. May contain `${{ … }}`. An item that is a single expression giving a list is replaced by the items of that list.
+   *
+   * @minItems 1
+   *
+   * Items: One argument. May contain `${{ … }}`.
+   */
+  argv?: string[]
+  /**
+   * The command as text for `sh`. May contain `${{ … }}`.
+   */
+  shell?: string
+}
+/**
+ * A command: a list of arguments, or text for `sh`.
+ */
+export interface CommandLineSpec2 {
+  /**
+   * The command as a list of arguments, run without a shell. May contain `${{ … }}`. An item that is a single expression giving a list is replaced by the items of that list.
+   *
+   * @minItems 1
+   *
+   * Items: One argument. May contain `${{ … }}`.
+   */
+  argv?: string[]
+  /**
+   * The command as text for `sh`. May contain `${{ … }}`.
+   */
+  shell?: string
 }
 /**
  * Tests the new text before it takes the file's place. `${{ file }}` is the path where it finds it. If the command fails, the step fails and the old file stays as it was. It has 30 seconds.
@@ -1822,6 +1870,27 @@ export interface HttpLook {
    * Whether to accept any certificate.
    */
   insecure?: boolean
+}
+/**
+ * A command that only reads, so it can run at any time. Exit code 0 means that all is well.
+ */
+export interface Look1 {
+  /**
+   * The command as a list of arguments, run without a shell. May contain `${{ … }}`. An item that is a single expression giving a list is replaced by the items of that list.
+   *
+   * @minItems 1
+   *
+   * Items: One argument. May contain `${{ … }}`.
+   */
+  argv?: string[]
+  /**
+   * The command as text for `sh`. May contain `${{ … }}`.
+   */
+  shell?: string
+  /**
+   * Expected output, without surrounding white space. Default: any. May contain `${{ … }}`.
+   */
+  output?: string
 }
 /**
  * What to remove. Nothing is removed just because the playbook does not mention it: name it here, or use `apply --prune` to remove everything that left the playbook; what `ucp.keepNodes` names stays.

@@ -1,11 +1,13 @@
 import { inOurWords, stateInOurWords } from './ansibleWords.ts'
 import { WRITTEN_OUT } from './diagnostic.ts'
+import { keyNames } from './keyNames.ts'
 import { nearest, suggestion } from '../plan/nearest.ts'
 import { keyPlaceOf, nodeAt, type Path, type Placed, placeOf, type Range } from './placed.ts'
 import type { Problem } from './problem.ts'
 import { kindsOf, playbookSchema, type Schema, schemaAt } from './schemaAt.ts'
 import type { Playbook } from './schema.gen.ts'
 import { kindOf, typeHelp, typeName } from './typeWords.ts'
+import { findInvalidUrls } from './urls.ts'
 import validate, { type SchemaProblem } from './validate.gen.js'
 
 export interface Shape {
@@ -36,10 +38,20 @@ export function checkShape(root: Placed, source: string): Shape {
   const other = otherFile(root)
   if (other !== undefined) return { problems: [other] }
   const idle = hasNothingToDo(root.value) ? [withoutEngine] : []
-  if (validate(root.value) && idle.length === 0) return { playbook: root.value, problems: [] }
-  const all = [...idle, ...(validate.errors ?? [])]
+  const refused = validate(root.value) ? [] : (validate.errors ?? [])
+  const all = [...idle, ...refused, ...findInvalidUrls(root, refused)]
   const { problems, isTyped } = shapeProblems(all, root, source, playbookKind)
-  return { problems, ...(isTyped && { playbook: root.value as Playbook }) }
+  return { problems, ...(isTyped && all.every(isHarmless) && { playbook: root.value as Playbook }) }
+}
+
+/**
+ * True if the rules can run despite this error, so that more problems are reported in one go. Rules rely on the form of every value that they
+ * interpret. They only quote the playbook's name, and steps check their values again, since those may come from expressions.
+ */
+function isHarmless({ keyword, instancePath }: SchemaProblem): boolean {
+  return (
+    keyword === 'additionalProperties' || keyword === 'uniqueItems' || /^\/(name$|steps\/)/.test(instancePath)
+  )
 }
 
 /** What begins a file of another kind, which would be wrong in each of its lines. */
@@ -200,10 +212,14 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, of: FileK
       }
     case 'pattern':
       if (error.propertyName !== undefined) {
+        const names = keyNames(path) ?? {
+          of: `an entry of ${what}`,
+          form: `it must match ${String(error.params['pattern'])}`,
+        }
         return {
           code: 'RB0129',
-          message: `'${error.propertyName}' cannot be the name of a host`,
-          help: "letters, digits, '-' and '.', beginning and ending with a letter or digit, as in 'm1'",
+          message: `'${error.propertyName}' cannot be the name of ${names.of}`,
+          help: names.form,
           range: keyPlaceOf(root, path, error.propertyName),
         }
       }

@@ -187,9 +187,9 @@ export const textPages: readonly RulePage[] = [
   {
     code: 'RB0129',
     severity: 'error',
-    title: 'Not a valid host name',
-    why: 'Host names appear in `docker node ls` and in certificates.',
-    fix: "Use letters, digits, '-' and '.', with a letter or digit at the beginning and the end.",
+    title: 'Not a valid name',
+    why: 'Names of hosts, users, labels and settings are passed on to other programs, which allow only some characters. Host names appear in `docker node ls` and in certificates.',
+    fix: "Use the characters that the message lists. For a host: letters, digits, '-' and '.', with a letter or digit at the beginning and the end.",
   },
   {
     code: 'RB0130',

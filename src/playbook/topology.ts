@@ -296,9 +296,15 @@ export interface RegistrySpec {
   readonly uid: number
   /** It runs in a container of this image. Absent: as Debian's package has it. */
   readonly image?: string
+  /** Clients fetch layers from the object store. Absent: only from Amazon S3. */
+  readonly redirect?: boolean
+  /** URL prefixes of layers that images may keep elsewhere. Absent: Microsoft's. */
+  readonly foreignLayers?: readonly string[]
   /** It gives another registry's images, and takes no pushes. */
   readonly mirrorOf?: {
     readonly url: string
+    /** repository[:tag], fetched through each member after a restart. */
+    readonly testImage?: string
     readonly login?: { readonly username: string; readonly password: { readonly secret: string } }
   }
 }

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { diffArrays } from 'diff'
+import { SECRET_WORDS } from '../plan/secretNames.ts'
 
 const HIDDEN = '(hidden)'
 /** A hidden value of the old text that the new one does not have in its place. */
@@ -7,25 +8,36 @@ const OTHER = '(hidden, differs)'
 /** A line of a file that only its owner may read. */
 const HIDDEN_LINE = '(hidden line)'
 
-const VALUE = String.raw`("[^"\n]*"|'[^'\n]*'|[^\s,;#"']+)`
+const VALUE = String.raw`("(?:[^"\\\n]|\\.)*"|"[^"\n]*"|'(?:[^'\n]|'')*'|[^\s,;#"'][^\s,;"']*)`
 /** Between a name and its value. A line may end there, unless the next one is a key of its own, an item of a list or a remark. */
 const IS = String.raw`["']?(?:[ \t]*[:=](?!//)(?:[ \t]*|\s*\n[ \t]*(?!["'\w.-]+[ \t]*:(?:\s|$)|[-#]))|[ \t]+)`
 const NAMES = [
-  'password|passwd|passphrase|secret|token|api[_-]?key|access[_-]?key',
-  String.raw`requirepass|masterauth|auth_pass|stats +auth +[^\s:]+`,
+  SECRET_WORDS,
+  String.raw`requirepass|masterauth|auth_pass|bindpw|rootpw|stats +auth +[^\s:]+`,
 ].join('|')
+/** A whole key that holds a secret, also with a suffix as in secret_key_base. */
+const KEY = String.raw`[\w.-]{0,60}(?:${SECRET_WORDS})(?:(?<!token)s|[_-]?(?:base|hash|data|value|\d+))?`
 
 /** Each has two groups: what stands before the value, and the value. */
 const patterns: readonly RegExp[] = [
   /(-----BEGIN (?:[A-Z]+ )*PRIVATE KEY-----)(\s[^]*?)(?=-----END |$(?![^]))/g,
-  /(\bauthorization["']?(?:[ \t]*[:=,]|[ \t])[ \t]*["']?(?:(?:basic|bearer|digest|token|apikey|negotiate)[ \t]+)?)([^\s,;"']+)/gi,
+  /(\bauthorization["']?(?:[ \t]*[:=,]|[ \t])(?:[ \t]*(?:\[[ \t]*)?|\s*\n[ \t]*-[ \t]+)["']?(?:(?:basic|bearer|digest|token|apikey|negotiate)[ \t]+)?)([^\s,;"'\]]+)/gi,
+  // In YAML an unquoted value goes on to the end of its line, and a block begins on the next line.
+  new RegExp(String.raw`(^[ \t]*(?:- )?${KEY}:[ \t]+(?:[|>][+-]?\n[ \t]+)?)((?!["'#])\S.*)`, 'gim'),
+  // In an environment file an unquoted value may contain any sign.
+  new RegExp(String.raw`(^[ \t]*(?:export )?${KEY}=)((?!["'])\S+)`, 'gim'),
+  // DB_PASS=…, APP_KEY=…, SECRET_KEY_BASE=…; a path names the file of a key and is no secret.
+  new RegExp(
+    String.raw`((?:[_.-](?:pass|key|key[_-]base)|\bpass|\bpsk)["']?[ \t]*[:=](?!=)[ \t]*(?!["']?[/~]))${VALUE}`,
+    'gi',
+  ),
   new RegExp(`((?:${NAMES})${IS})${VALUE}`, 'gi'),
   new RegExp(String.raw`((?<![a-z])auth["']?[ \t]*[:=][ \t]*)${VALUE}`, 'gi'),
   // As Redis and mail servers are spoken to. In small letters it is a line of PAM.
   new RegExp(String.raw`((?<!\w)AUTH[ \t]+(?:(?:PLAIN|LOGIN|XOAUTH2)[ \t]+)?)${VALUE}`, 'g'),
   // Without a digit or a capital inside it is a word, as in "basic authentication".
   /(\b(?:[Bb]asic|BASIC|[Bb]earer|BEARER)[ \t]+)((?=\S*(?:[\d=+/]|[a-z][A-Z]))[\w+/.~-]{8,}=*)/g,
-  /(\/\/[^/\s:@]+:)([^/\s@]+)(?=@)/g,
+  /(\/\/[^/\s:@]*:)([^/\s@]+)(?=@)/g,
 ]
 
 /** What somebody wrote into a file by hand may look like a secret: its value is hidden. */
@@ -51,7 +63,8 @@ const NAME_SERVICE = /^(files|compat|db|dns|nis|nisplus|ldap|sss|systemd|winbind
 const PAM_CONTROL = /^(required|requisite|sufficient|optional|include|substack|\[.*)$/
 
 /** Whether what follows a name that secrets have is none: who may do without a password, where accounts come from, how PAM checks. */
-function isOpen(before: string, name: string, value: string): boolean {
+function isOpen(before: string, name: string, whole: string): boolean {
+  const value = /^["']/.test(whole) ? whole : whole.replace(/\s[^]*/, '') || whole
   if (OPEN.test(value)) return true
   const key = before + name
   if (/(^|[\s:,)=])(NO)?PASSWD:\s*$/.test(key) && /=/.test(before)) return true

@@ -14,7 +14,13 @@ afterAll(() => {
 
 const NAMES = 'subjectAltName=DNS:dtr.example.com,IP:10.0.0.11,IP:10.0.0.12,IP:10.0.0.13'
 
-function issue(name: string, by: string | undefined, extensions: readonly string[], days = '30'): void {
+function issue(
+  name: string,
+  by: string | undefined,
+  extensions: readonly string[],
+  days = '30',
+  hash = '-sha256',
+): void {
   const at = (file: string): string => join(folder, file)
   const run = (...args: readonly string[]): void => void execFileSync('openssl', args, { stdio: 'pipe' })
   run('ecparam', '-genkey', '-name', 'prime256v1', '-noout', '-out', at(`${name}.key`))
@@ -24,7 +30,7 @@ function issue(name: string, by: string | undefined, extensions: readonly string
     by === undefined
       ? ['-signkey', at(`${name}.key`)]
       : ['-CA', at(`${by}.pem`), '-CAkey', at(`${by}.key`), '-set_serial', '7']
-  const made = ['-in', at(`${name}.csr`), '-out', at(`${name}.pem`), '-days', days]
+  const made = ['-in', at(`${name}.csr`), '-out', at(`${name}.pem`), '-days', days, hash]
   run('x509', '-req', ...made, '-extfile', at('extensions'), ...signer)
 }
 
@@ -34,6 +40,10 @@ beforeAll(() => {
   issue('between', 'root', authority)
   issue('server', 'between', [NAMES])
   issue('elsewhere', 'between', ['subjectAltName=DNS:other.example.com'])
+  issue('dtr.example.com', 'root', ['basicConstraints=CA:FALSE'])
+  issue('partly', 'root', ['subjectAltName=DNS:d*.example.com'])
+  issue('weak', 'root', [NAMES], '30', '-sha1')
+  issue('below', 'dtr.example.com', [NAMES])
   issue('client', 'between', [NAMES, 'extendedKeyUsage=clientAuth'])
 })
 
@@ -58,6 +68,15 @@ function said(cert: string, key: string | undefined, ca = text('root.pem'), days
 }
 
 describe('certificates that a playbook brings', () => {
+  it.each([
+    [['dtr.example.com.pem'], /^RB0216 .*no subject alternative names/],
+    [['partly.pem'], /^RB0216 /],
+    [['weak.pem'], /^RB0215 .*SHA-1/],
+    [['below.pem', 'dtr.example.com.pem'], /^RB0215 .*CA:TRUE/],
+  ])('are judged as Go does: %s', (files, finding) => {
+    expect(said(text(...files), undefined)).toEqual([expect.stringMatching(finding)])
+  })
+
   it('have nothing said of them where all is right, with or without the key at hand', () => {
     expect(said(text('server.pem', 'between.pem'), text('server.key'))).toEqual([])
     expect(said(text('server.pem', 'between.pem', 'root.pem'), undefined)).toEqual([])

@@ -67,6 +67,17 @@ export const registryKeys: {
     'registry.users.*': ['registry.users.alice', 'env:OTHER', member],
     'registry.uid': ['registry.uid', 5001, member],
     'registry.mirrorOf.url': ['registry.mirrorOf', { url: 'https://registry-1.docker.io' }, member],
+    'registry.mirrorOf.testImage': [
+      'registry.mirrorOf',
+      { url: 'https://hub.example.com', testImage: 'team/app:1' },
+      member,
+    ],
+    'registry.foreignLayers': ['registry.foreignLayers', ['https://layers.example.com/'], member],
+    'registry.redirect': [
+      'registry.redirect',
+      true,
+      { silent: 'a file system has no redirects; test/catalog/registry/config.test.ts tries S3' },
+    ],
     'registry.mirrorOf.username': mirror,
     'registry.mirrorOf.password': mirror,
     'loadBalancer(haproxy|nginx).registry.name': [

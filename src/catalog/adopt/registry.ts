@@ -105,6 +105,7 @@ function sectionOf(seen: SeenRegistry, hosts: readonly HostName[], todo: Say, no
     secret: 'env:REGISTRY_SECRET',
     ...(port !== 5000 && { port }),
     ...adoptExternalUrl(seen, todo),
+    ...(seen.redirect !== undefined && { redirect: seen.redirect }),
     ...(users !== null &&
       users.length > 0 && { users: Object.fromEntries(users.map(name => [name, passwordOf(name)])) }),
     ...(tls && {

@@ -1,7 +1,7 @@
-const NAMES =
-  'pass(?:word|wd|phrase)|passwd|pwd|secret|token|credential|(?:api|access|private|secret|account)[_-]?key'
+import { SECRET_WORDS } from '../../plan/secretNames.ts'
 
-const name = new RegExp(`${NAMES}|pass$|(?:^|[._-])key$|^auth$`, 'i')
+export { isSecretName } from '../../plan/secretNames.ts'
+
 const VALUE = String.raw`("[^"]*"?|'[^']*'?|[^\s,;&"']+)`
 
 /**
@@ -11,15 +11,10 @@ const VALUE = String.raw`("[^"]*"?|'[^']*'?|[^\s,;&"']+)`
 const patterns: readonly RegExp[] = [
   /(-----BEGIN (?:[A-Z]+ )*PRIVATE KEY-----)([^]*)/g,
   /(\bauthorization["']?\s*[:=]\s*["']?(?:\w+\s+)?)([^\s,;"']+)/gi,
-  new RegExp(String.raw`((?:${NAMES})[\w-]{0,40}["']?\s{0,9}[:=]\s{0,9})${VALUE}`, 'gi'),
-  new RegExp(String.raw`((?:^|\s)--?[\w-]{0,40}(?:${NAMES})[\w-]{0,40}\s{1,9})${VALUE}`, 'gi'),
+  new RegExp(String.raw`((?:${SECRET_WORDS})[\w-]{0,40}["']?\s{0,9}[:=]\s{0,9})${VALUE}`, 'gi'),
+  new RegExp(String.raw`((?:^|\s)--?[\w-]{0,40}(?:${SECRET_WORDS})[\w-]{0,40}\s{1,9})${VALUE}`, 'gi'),
   /(\/\/[^/\s:@]{0,99}:)([^/\s@]+)(?=@)/g,
 ]
-
-/** Whether a key, a flag or a setting of this name has a value that nobody may see. */
-export function isSecretName(text: string): boolean {
-  return name.test(text)
-}
 
 /**
  * A text that somebody wrote, without the values that stand behind the name of a secret.

@@ -1,4 +1,5 @@
 import type { Product } from '../product.ts'
+import { cgroups } from './cgroups.ts'
 import { facts } from './facts.ts'
 import { listener, listenerModel } from './listener.ts'
 import { asks, findings, pages } from './preflight.ts'
@@ -8,7 +9,7 @@ import { model } from './model.ts'
 export const os: Product = {
   name: 'os',
   wanted: () => true,
-  facts: [...facts, listener],
+  facts: [...facts, listener, cgroups],
   asks,
   plays: { converge: () => [] },
   quorums: () => [],

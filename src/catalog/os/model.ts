@@ -18,6 +18,7 @@ export const model: Model = (line, host, estate) => {
   const os = osOf(estate, host)
   const named = program === 'sh' && words[0] === '-c' ? (words[2] ?? '') : ''
   if (named === 'runbook-os-machine') return exit(0, machineText(os))
+  if (named === 'runbook-os-cgroups') return exit(0, 'v1\n')
   if (named === 'runbook-os-file') return fileText(estate, host, words[3] ?? '')
   if (named === 'runbook-os-audit') {
     const own = estate.hosts[host]

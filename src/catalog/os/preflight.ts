@@ -5,6 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { settle } from '../accept.ts'
 import { swarmIn } from '../swarm/swarmIn.ts'
 import { usedHosts } from '../usedHosts.ts'
+import { askCgroups, cgroupFindings, cgroupPage } from './cgroups.ts'
 import { askMachine, clock, disk } from './facts.ts'
 
 /** Clocks further apart than this many seconds are a finding. */
@@ -15,11 +16,12 @@ const DATA = '/var'
 /** What is asked of hosts before a plan is made: all what they are, several what time it is, and those with an engine what room it has. */
 export function asks(topology: Topology): readonly FactRef[] {
   const hosts = usedHosts(topology)
-  return hosts.flatMap(host => [
+  const perHost = hosts.flatMap(host => [
     askMachine(host),
     ...(hosts.length > 1 && swarmIn(topology) !== undefined ? [ask(clock, host)] : []),
     ...(topology.docker.hosts.includes(host) ? [ask(disk, host, { path: DATA })] : []),
   ])
+  return [...perHost, ...askCgroups(topology)]
 }
 
 /** Free megabytes where engines keep their data; undefined when it could not be told. */
@@ -33,6 +35,7 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   return settle(topology, pages, [
     ...tools(topology, facts),
     ...roots(topology, facts),
+    ...cgroupFindings(topology, facts),
     // Only a cluster knows its hosts by these names, and agrees on a time.
     ...(swarmIn(topology) === undefined ? [] : [...names(hosts, topology, facts), ...clocks(hosts, facts)]),
   ])
@@ -145,7 +148,6 @@ function clocks(hosts: readonly HostName[], facts: Facts): readonly Finding[] {
   }))
 }
 
-/** Pages of the codes of this folder, RB0801 to RB0819. */
 export const pages: readonly RulePage[] = [
   {
     code: 'RB0801',
@@ -196,4 +198,5 @@ export const pages: readonly RulePage[] = [
     why: 'Installing and starting engines, and putting licence and certificates in place, needs root. For everything else the group docker is enough.',
     fix: "Log in as root, or set sudo for the host: 'nopasswd', or a password by reference.",
   },
+  cgroupPage,
 ]

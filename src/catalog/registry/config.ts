@@ -1,5 +1,7 @@
 import type { Value } from '../../plan/step.ts'
+import { atLeast } from '../../plan/version.ts'
 import type { RegistrySpec, StorageSpec, Topology } from '../../playbook/topology.ts'
+import { awsEndpoint, isBuiltInRegion } from '../storage/awsRegions.ts'
 import { copyOf, paths } from './paths.ts'
 
 type Secret = { readonly secret: string }
@@ -28,7 +30,7 @@ storage:
 ${driverLines(driver)}
 `,
     ...secretsOf(driver).flatMap(([key, value]) => hidden(`    ${key}`, value)),
-    `  delete: { enabled: true }
+    `${disablesRedirects(storage, spec) ? '  redirect: { disable: true }\n' : ''}  delete: { enabled: true }
   maintenance:
     readonly: { enabled: ${String(isReadOnly)} }
 http:
@@ -47,7 +49,7 @@ ${loginLines(spec)}`,
 ${mirrorOf.login === undefined ? '' : `  username: ${JSON.stringify(mirrorOf.login.username)}\n`}`,
           ...(mirrorOf.login ? hidden('  password', mirrorOf.login.password) : []),
         ]),
-    `health:
+    `${manifestLines(spec)}health:
   storagedriver: { enabled: true, interval: 10s, threshold: 3 }
 `,
   ])
@@ -83,6 +85,25 @@ function frontLines({ certificates, externalUrl, isUrlStated }: RegistrySpec): s
   if (certificates === undefined) return isUrlStated ? `  host: ${externalUrl}` : '  relativeurls: true'
   return `  relativeurls: true
   tls: { certificate: ${copyOf(paths.certificate)}, key: ${copyOf(paths.key)} }`
+}
+
+/** True if members serve layers themselves. Clients reach Amazon; another object store is often reached by the members only. */
+function disablesRedirects(storage: StorageSpec, { redirect }: RegistrySpec): boolean {
+  if (folderOf(storage) !== undefined) return false
+  return !(redirect ?? (storage.kind === 's3' && storage.endpoint === undefined))
+}
+
+const WINDOWS_LAYERS = ['https://mcr.microsoft.com/', 'https://go.microsoft.com/']
+
+/** Accepts the images that DTR accepts, which the registry refuses by default: foreign layers, and schema 1 (removed in version 3). */
+function manifestLines({ foreignLayers = WINDOWS_LAYERS, version }: RegistrySpec): string {
+  const patterns = foreignLayers.map(prefix =>
+    JSON.stringify(`^${prefix.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')}`),
+  )
+  return [
+    patterns.length === 0 ? '' : `validation:\n  manifests: { urls: { allow: [${patterns.join(', ')}] } }\n`,
+    atLeast(version, '3') ? '' : 'compatibility:\n  schema1: { enabled: true }\n',
+  ].join('')
 }
 
 function loginLines({ users, tokenServer }: RegistrySpec): string {
@@ -147,7 +168,8 @@ function driverOf(storage: StorageSpec, { image }: RegistrySpec): Driver {
         parameters: {
           region: storage.region,
           bucket: storage.bucket,
-          regionendpoint: storage.endpoint,
+          regionendpoint:
+            storage.endpoint ?? (isBuiltInRegion(storage.region) ? undefined : awsEndpoint(storage)),
           // 2.x does so by itself where there is an endpoint, 3.x only when told [distribution/distribution#4528].
           forcepathstyle: image !== undefined && storage.endpoint !== undefined ? true : undefined,
           rootdirectory: storage.rootDirectory === '' ? undefined : storage.rootDirectory,

@@ -5,6 +5,7 @@ import { settle } from '../accept.ts'
 import { nfsHelp } from '../storage/rules.ts'
 import { nfsParts } from '../storage/target.ts'
 import { containerPages, containerRules } from './containerRules.ts'
+import { mirrorPages, mirrorRules } from './mirrorRules.ts'
 import { tokenPages, tokenRules } from './tokenRules.ts'
 
 export const pages: readonly RulePage[] = [
@@ -28,7 +29,7 @@ export const pages: readonly RulePage[] = [
     severity: 'error',
     title: 'The registry cannot use this storage',
     why: "Debian's docker-registry is built with the drivers for file systems, S3 and Swift only, and runbook sets up no others in a container.",
-    fix: 'Use one of these. Google Cloud Storage also speaks S3, with HMAC keys.',
+    fix: 'Use nfs, s3, swift, or a path on a shared file system.',
     sources: ['https://sources.debian.org/src/docker-registry/'],
   },
   {
@@ -74,6 +75,7 @@ export const pages: readonly RulePage[] = [
   },
   ...containerPages,
   ...tokenPages,
+  ...mirrorPages,
 ]
 
 const find = finder(pages)
@@ -87,6 +89,7 @@ export function rules(topology: Topology): readonly Finding[] {
     ...urlRules(topology, registry),
     ...containerRules(topology, registry),
     ...tokenRules(registry),
+    ...mirrorRules(registry),
     ...(registry.certificates === undefined
       ? [find('RB1004', ['registry'], 'the registry speaks plain HTTP', "add 'certificates'")]
       : []),
@@ -143,9 +146,10 @@ function storageRules({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistryS
 
 function urlRules({ loadBalancer }: Topology, { externalUrl }: RegistrySpec): readonly Finding[] {
   const front = loadBalancer?.registry
+  if (front === undefined) return []
   const { hostname, port, protocol } = new URL(externalUrl)
   const asked = Number(port === '' ? (protocol === 'https:' ? 443 : 80) : port)
-  if (front === undefined || (front.name.toLowerCase() === hostname && front.port === asked)) return []
+  if (front.name.toLowerCase() === hostname.replace(/^\[|\]$/g, '') && front.port === asked) return []
   return [
     find(
       'RB1006',

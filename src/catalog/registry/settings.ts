@@ -1,5 +1,6 @@
 import type Yaml from 'yaml'
 import { ask, type Fact, type Question } from '../../plan/fact.ts'
+import { isSecretName } from '../../plan/secretNames.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import { fieldsOf, isObject, member } from '../os/text.ts'
 import { paths, UNIT } from './paths.ts'
@@ -18,6 +19,8 @@ export type SeenRegistry = {
   readonly mirrorOf: { readonly url: string; readonly username: string | null } | null
   /** `http.host`: the URL that clients use. */
   readonly externalUrl?: string
+  /** `storage.redirect`: clients fetch layers from the object store. Absent for a file system. */
+  readonly redirect?: boolean
   /** `http.prefix`: the path in front of /v2/. */
   readonly prefix?: string
   /** Absent: it runs as a program. */
@@ -58,14 +61,11 @@ export async function loadSettingsReader(): Promise<void> {
   yaml ??= (await import('yaml')).default
 }
 
-/** Parameters that would give access to the storage. */
-const SECRET = /key|secret|password|token|credential/i
-
 export const settings: Fact<SeenRegistry> = {
   name: 'registry.settings',
   subject: (_, host) => `the registry's configuration on ${host}`,
   about:
-    'How the registry on a host is set up: null if there is none, or {version, port, uid, tls, users, driver, storage, mirrorOf, externalUrl, prefix, image, tokenServer}, without secrets; the last four only if it has them. Used only to write a playbook from what runs.',
+    'How the registry on a host is set up: null if there is none, or {version, port, uid, tls, users, driver, storage, mirrorOf, externalUrl, redirect, prefix, image, tokenServer}, without secrets; the last five only if it has them. Used only to write a playbook from what runs.',
   scope: 'host',
   probe: () => ({ argv: ['sh', '-c', LOOK, 'runbook-registry-settings'] }),
   parse({ code, stdout }) {
@@ -91,13 +91,16 @@ export const settings: Fact<SeenRegistry> = {
       users: seen.get('users')?.trim().split(' ').filter(Boolean) ?? null,
       driver,
       storage: Object.fromEntries(
-        Object.entries(isObject(parameters) ? parameters : {}).filter(([name]) => !SECRET.test(name)),
+        Object.entries(isObject(parameters) ? parameters : {}).filter(([name]) => !isSecretName(name)),
       ),
       mirrorOf:
         textIn(proxy, 'remoteurl') === ''
           ? null
           : { url: textIn(proxy, 'remoteurl'), username: textIn(proxy, 'username') || null },
       ...(externalUrl !== '' && { externalUrl }),
+      ...(driver !== 'filesystem' && {
+        redirect: objectIn(objectIn(config, 'storage'), 'redirect')['disable'] !== true,
+      }),
       ...(!['', '/'].includes(prefix) && { prefix }),
       ...(image !== undefined && { image }),
       ...(textIn(tokens, 'realm') !== '' && {

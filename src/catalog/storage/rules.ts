@@ -3,6 +3,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import { atLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { settle } from '../accept.ts'
+import { s3Pages, s3Rules } from './s3Rules.ts'
 
 export const pages: readonly RulePage[] = [
   {
@@ -92,6 +93,7 @@ export const pages: readonly RulePage[] = [
     acceptable: true,
     sources: ['https://docs.aws.amazon.com/efs/latest/ug/mounting-fs-old.html'],
   },
+  ...s3Pages,
 ]
 
 const find = finder(pages)
@@ -161,6 +163,7 @@ function objectStore(
   const scheme = storage.endpoint?.split(':')[0]
   const disagrees = scheme !== undefined && (scheme === 'https') !== storage.secure
   return settle(topology, pages, [
+    ...s3Rules(topology, storage),
     ...(disagrees
       ? [
           find(

@@ -1,5 +1,6 @@
 import type { Command, HostName, Json, Value } from '../../plan/step.ts'
 import type { StorageSpec, Topology } from '../../playbook/topology.ts'
+import { awsEndpoint } from './awsRegions.ts'
 import { markerText } from './markers.ts'
 import { nfsScript, pathScript, s3Script } from './scripts.ts'
 
@@ -46,7 +47,7 @@ export function nfsParts(url: string): { readonly server: string; readonly expor
 }
 
 function endpoint(storage: Extract<StorageSpec, { kind: 's3' }>): string {
-  const given = (storage.endpoint ?? `s3.${storage.region}.amazonaws.com`).replace(/\/+$/, '')
+  const given = (storage.endpoint ?? awsEndpoint(storage)).replace(/\/+$/, '')
   return given.includes('://') ? given : `${storage.secure ? 'https' : 'http'}://${given}`
 }
 

@@ -8,8 +8,8 @@ import { isAddress } from './address.ts'
 
 /** The engine's own pool for overlay networks, when `swarm init` is not told another. */
 const swarmPool = '10.0.0.0/8'
-/** What is taken from that pool without asking: the ingress network, and the registry's. */
-const earlyOverlays = ['10.0.0.0/24', '10.1.0.0/24']
+/** The first 256 overlay networks of that pool, which are given out in order, and DTR's network. */
+const earlyOverlays = ['10.0.0.0/16', '10.1.0.0/24']
 /** docker0 and docker_gwbridge. */
 const bridges = ['172.17.0.0/16', '172.18.0.0/16']
 /** Default of `--service-cluster-ip-range`. */
@@ -61,8 +61,8 @@ export const networkPages: readonly RulePage[] = [
     code: 'RB0707',
     severity: 'warning',
     title: "A host's address may clash with overlay networks",
-    why: "The swarm takes its overlay networks from 10.0.0.0/8, beginning with 10.0.0.0/24; the registry's was seen at 10.1.0.0/24. Containers may be unable to reach a host in these ranges, and the registry's subnet must not be in use on any of its hosts.",
-    fix: 'Give the registry another `--overlay-subnet`, or create the swarm with another pool (`swarm.defaultAddrPool`). If you have done either, accept the finding.',
+    why: "The swarm takes its overlay networks from 10.0.0.0/8, in order: 10.0.0.0/24, 10.0.1.0/24 and so on. Hosts in the first 256 are reported; the registry's was seen at 10.1.0.0/24. Containers may be unable to reach a host in these ranges, and the registry's subnet must not be in use on any of its hosts.",
+    fix: 'Create the swarm with another pool: `swarm.defaultAddrPool`, or for UCP `docker swarm init --default-addr-pool` before the first apply. For 10.1.0.0/24, give the registry another `--overlay-subnet`. If you have done so, accept the finding.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md'],
   },

@@ -1,5 +1,6 @@
 import { answerTo, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
+import { atLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askEngine, haltedAs } from '../docker/preflight.ts'
 import { membersOf } from '../dtr/members.ts'
@@ -30,10 +31,39 @@ export const pages: readonly RulePage[] = [
     fix: 'Write the versions that run now, and apply: this mends what the message names. Then write the new versions again.',
     sources: ['https://github.com/docker/docs/blob/master/ee/ucp/admin/install/upgrade.md'],
   },
+  {
+    code: 'RB1145',
+    title: 'MKE 3.8 can restart the containers of all workers at once',
+    severity: 'warning',
+    acceptable: true,
+    why: 'MKE 3.8 brings Kubernetes 1.31, which computes the hash of a container differently and so restarts running ones. The vendor recommends upgrading workers in phases.',
+    fix: 'Write `ucp.upgrade.workersAtOnce`: workers are then upgraded in waves of that size.',
+    sources: ['https://docs.mirantis.com/mke/3.8/ops/upgrades-and-migrations/upgrade-mke.html'],
+  },
 ]
 
-/** What stands in the way of an upgrade by turns; nothing where each product can be upgraded in one go. */
+/** Findings about the upgrades that lead from the running versions to the playbook's. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
+  return [...orderFindings(topology, facts), ...restartFindings(topology, facts)]
+}
+
+function restartFindings({ ucp }: Topology, facts: Facts): readonly Finding[] {
+  if (!ucp || !atLeast(ucp.version, '3.8')) return []
+  const older = ucp.workers.filter(host => !atLeast(versionOn(host, facts) ?? ucp.version, '3.8'))
+  if (older.length < 2 || (ucp.upgrade?.workersAtOnce ?? Infinity) < older.length) return []
+  return [
+    {
+      code: 'RB1145',
+      severity: 'warning',
+      message: `the upgrade to MKE 3.8 can restart the containers of all ${older.length} workers at the same time`,
+      path: ['ucp', 'version'],
+      help: 'write ucp.upgrade: {workersAtOnce: 1}',
+    },
+  ]
+}
+
+/** Obstacles to an upgrade in turns; none if each product can be upgraded in one go. */
+function orderFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const order = orderOf(topology, facts)
   if (order?.kind === 'blocked') {
     const { engine, ucp, dtr } = order.at

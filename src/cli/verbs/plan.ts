@@ -5,7 +5,7 @@ import { isClean, rehearsedWords } from '../../plan/rehearsed.ts'
 import { savedBytes, type SavedPlan } from '../../plan/saved.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
 import { counts, planHead } from '../../views/text.ts'
-import { withCertificates } from '../../workflow/reach/certificates.ts'
+import { withPlaybookFindings } from '../../workflow/reach/playbookFindings.ts'
 import { leaveOut } from '../../workflow/reach/leaveOut.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
 import { tolerating } from '../../workflow/reach/mayFail.ts'
@@ -104,7 +104,7 @@ async function look(
         'add --offline, or leave it out',
       )
     const snapshot = readSnapshot(args.from, io)
-    const seen = withCertificates(
+    const seen = withPlaybookFindings(
       guardQuorums(
         surveyOf(playbook.topology, playbook.digest, snapshot),
         playbook.without,
@@ -116,11 +116,11 @@ async function look(
   }
   if (args.offline && after !== undefined) {
     const { seen: simulated, present } = await planAfter(playbook, after)
-    const seen = withCertificates(simulated, playbook)
+    const seen = withPlaybookFindings(simulated, playbook)
     return { seen, saved: toSave(playbook, seen, 'offline', { after: after.file, present }) }
   }
   if (args.offline) {
-    const seen = withCertificates(
+    const seen = withPlaybookFindings(
       leaveOut(offline(playbook.topology, playbook.digest, products), playbook.without),
       playbook,
     )

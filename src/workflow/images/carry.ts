@@ -3,7 +3,7 @@ import { PassThrough, type Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { RegistryError } from '../../run/images.ts'
 import { each } from './each.ts'
-import { digestOf, type Part, partsOf } from './manifest.ts'
+import { adviceOnRefusal, digestOf, type Part, partsOf } from './manifest.ts'
 import type { Registry } from './registry.ts'
 
 /** Layers of one image at once. */
@@ -106,7 +106,14 @@ export function carrier(from: Registry, into: Registry): Carrier {
       for (const one of parts.manifests) await image(repository, one.digest, one.digest, depth + 1)
       await each(parts.blobs, LAYERS, part => blob(repository, part))
     }
-    await into.put(repository, reference, { ...manifest, digest })
+    await into.put(repository, reference, { ...manifest, digest }).catch((error: unknown) => {
+      const advice = adviceOnRefusal(manifest)
+      if (advice === undefined || !(error instanceof RegistryError)) throw error
+      const { message, status = 0 } = error
+      throw [400, 415, 500].includes(status)
+        ? new RegistryError(`${message}; ${advice}`, 'then give the same command again', { status })
+        : error
+    })
   }
   return { image, sentBytes: () => sent }
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 
-/** A manifest exactly as a registry gave it: its digest is that of these bytes. */
+/** A manifest exactly as a registry gave it. */
 export interface Manifest {
   readonly digest: string
   readonly type: string
@@ -35,8 +35,35 @@ export const MANIFEST_TYPES = [
 /** Digests stand in addresses: nothing else may come from a manifest. */
 const DIGEST = /^[a-z0-9]+(?:[+._-][a-z0-9]+)*:[a-f0-9]{32,}$/
 
-export function digestOf(bytes: Uint8Array): string {
-  return `sha256:${createHash('sha256').update(bytes).digest('hex')}`
+/** Returns the digest of a manifest. Signatures of schema 1 do not count: registries sign such a manifest anew for each request. */
+export function digestOf(bytes: Buffer): string {
+  return `sha256:${createHash('sha256')
+    .update(signedPayload(bytes) ?? bytes)
+    .digest('hex')}`
+}
+
+/**
+ * Returns a signed manifest of schema 1 without its signatures; undefined for any other manifest. The protected header of a signature says
+ * how many bytes were signed, and which bytes followed them.
+ */
+function signedPayload(bytes: Buffer): Buffer | undefined {
+  const manifest = read(bytes)
+  if (manifest?.['schemaVersion'] !== 1) return undefined
+  const header = (listed(manifest['signatures'])?.[0] as { readonly protected?: unknown } | null | undefined)
+    ?.protected
+  if (typeof header !== 'string') return undefined
+  const { formatLength, formatTail } = read(Buffer.from(header, 'base64url')) ?? {}
+  if (typeof formatLength !== 'number' || typeof formatTail !== 'string') return undefined
+  return Buffer.concat([bytes.subarray(0, formatLength), Buffer.from(formatTail, 'base64url')])
+}
+
+/** Returns advice for a manifest that a registry may refuse because of its kind; undefined for an ordinary one. */
+export function adviceOnRefusal({ bytes }: Pick<Manifest, 'bytes'>): string | undefined {
+  if (read(bytes)?.['schemaVersion'] === 1)
+    return 'the image has a manifest of schema 1, which registry 3 refuses: apply the new playbook with version 2.8, or pull the image and push it again'
+  if (partsOf({ bytes })?.blobs.some(({ isForeign }) => isForeign) === true)
+    return "the image has foreign layers: list their URLs under 'registry.foreignLayers' in the new playbook, and apply it"
+  return undefined
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { type Door, doorOf, OWN_API, wordsOf } from './login.ts'
-import { digestOf, type Manifest, MANIFEST_TYPES } from './manifest.ts'
+import { adviceOnRefusal, digestOf, type Manifest, MANIFEST_TYPES } from './manifest.ts'
 import { type Call, type Reply, type WireOptions, wireTo } from './wire.ts'
 
 /**
@@ -242,6 +242,8 @@ function manifests(ask: Ask): Pick<Registry, 'digestOf' | 'manifest' | 'put'> {
         at: `/v2/${repository}/manifests/${reference}`,
         headers: { 'content-type': type },
         body: bytes,
+        // Registry 2 refuses these kinds with 500, and waiting would cost a minute for each image.
+        ...(adviceOnRefusal({ bytes }) !== undefined && { waitMs: 2000 }),
       }
       const { reply } = await ask(`${repository} push`, call, [201])
       await reply.body.dump()

@@ -16,6 +16,8 @@ export interface Call {
   readonly body?: string | Buffer | Readable
   /** How long the registry may take until it begins to answer. */
   readonly withinMs?: number
+  /** Total time spent waiting between retries, if less than usual. */
+  readonly waitMs?: number
 }
 
 /** An answer, whose body has to be read or dropped: its connection is not free before. */
@@ -82,7 +84,9 @@ export async function wireTo(
       let last: Reply | undefined
       try {
         // Whatever a registry is asked may be asked twice. Only a stream is gone when it was sent.
-        const patience = isStream(call) ? { isRepeatable: false, waitMs: 0 } : { isRepeatable: true, waitMs }
+        const patience = isStream(call)
+          ? { isRepeatable: false, waitMs: 0 }
+          : { isRepeatable: true, waitMs: Math.min(waitMs, call.waitMs ?? waitMs) }
         return await retried(clock, patience, async () => {
           await last?.body.dump()
           last = await send(call)

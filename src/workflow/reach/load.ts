@@ -32,6 +32,8 @@ export interface ValidPlaybook {
   readonly set: readonly string[]
   /** Hosts that are neither asked nor changed, sorted. */
   readonly without: readonly HostName[]
+  /** The warnings and notes that `validate` reports, without those about certificates. */
+  readonly findings?: readonly Finding[]
   /** Findings with their places in the file. */
   readonly place: (findings: readonly Finding[]) => readonly PlacedFinding[]
 }
@@ -78,7 +80,7 @@ export async function loadValidPlaybook(
     })
   io.admit?.({ path, digest })
   const out = leftOut(without, topology)
-  const common = { file, path, folder: dirname(path), digest, set, place }
+  const common = { file, path, folder: dirname(path), digest, set, place, findings: loaded.findings ?? [] }
   if (only === undefined) return { ...common, topology, without: out }
   const chosen = await choose(only, topology)
   const all = [...new Set([...out, ...chosen.out])].sort()

@@ -7,7 +7,7 @@ import { clean } from '../../views/clean.ts'
 import { ofHost } from '../../views/layout.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { withCertificates } from './certificates.ts'
+import { withPlaybookFindings } from './playbookFindings.ts'
 import { leaveOut } from './leaveOut.ts'
 import { guardQuorums } from './quorumGuard.ts'
 import type { ValidPlaybook } from './load.ts'
@@ -64,7 +64,7 @@ export async function readHosts(
   const seen = await namingSlowHosts(sessions, io.err, watched =>
     survey(topology, playbook.digest, products, world, watched, without),
   )
-  const guarded = withCertificates(
+  const guarded = withPlaybookFindings(
     guardQuorums(seen, without, topology, products === whole),
     playbook,
     to === 'change' ? secret : undefined,

@@ -1,7 +1,9 @@
 import { createHmac } from 'node:crypto'
 import { afterAll, describe, expect, it } from 'vitest'
-import type { RegistrySpec } from '../../../src/playbook/topology.ts'
+import { registryConfig } from '../../../src/catalog/registry/config.ts'
+import type { RegistrySpec, StorageSpec } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
+import { example } from '../dtr/onTwin.ts'
 import { Members, missing } from './real.ts'
 
 const SECRETS = ['#4f1d8b7b0a9c', "@%#{abc\"$x` \\of '30' ", 'null', '0123e4', '{ä: 😀}\t\f\nsecond line\\']
@@ -12,6 +14,37 @@ it.each(SECRETS)('masks %j when it is quoted once and twice', secret => {
   const once = JSON.stringify(secret)
   expect(redact.text(once)).toMatch(/^"‹masked› ?"$/)
   expect(redact.text(JSON.stringify(once))).toMatch(/^"\\"‹masked› ?\\*"+$/)
+})
+
+describe('the configuration for an object store', () => {
+  const { registry } = example('registry-ha')
+  const s3 = {
+    kind: 's3',
+    bucket: 'images',
+    region: 'eu-central-1',
+    rootDirectory: '',
+    secure: true,
+    skipVerify: false,
+    v4auth: true,
+  } as const
+  const own = { ...s3, endpoint: 'https://minio.example.com' }
+  const configOf = (storage: StorageSpec, more: Partial<RegistrySpec> = {}): unknown =>
+    registry && registryConfig({ name: 'test', storage }, { ...registry, ...more })
+
+  it('redirects clients only to Amazon, unless the playbook decides', () => {
+    const off = 'redirect: { disable: true }'
+    expect(configOf(s3)).not.toContain(off)
+    expect(configOf(own)).toContain(off)
+    expect(configOf(s3, { redirect: false })).toContain(off)
+    expect(configOf(own, { redirect: true })).not.toContain(off)
+  })
+
+  it('names the endpoint of a region that the driver does not know', () => {
+    expect(configOf(s3)).not.toContain('regionendpoint')
+    expect(configOf({ ...s3, region: 'eu-south-2' })).toContain(
+      'regionendpoint: "https://s3.eu-south-2.amazonaws.com"',
+    )
+  })
 })
 
 if (missing !== undefined) process.stderr.write(`skipped: ${missing}\n`)

@@ -17,5 +17,5 @@ dtr:
 storage:
   kind: s3
   bucket: images
-  region: eu
+  region: eu-central-1
   accessKey: env:S3_ACCESS_KEY  # ! RB0505 add 'secretKey'

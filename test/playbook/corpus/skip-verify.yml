@@ -17,5 +17,5 @@ dtr:
 storage:
   kind: s3
   bucket: images
-  region: eu
+  region: eu-central-1
   skipVerify: true  # ! RB0509 certificate

@@ -1,0 +1,58 @@
+import { answerTo, ask, type Fact, type Facts } from '../../plan/fact.ts'
+import { finder } from '../../plan/finder.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
+import { atLeast } from '../../plan/version.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { askEngine } from '../docker/preflight.ts'
+
+/** Only the unified hierarchy has this file at its root [man 7 cgroups]. */
+const PROBE = 'if [ -e /sys/fs/cgroup/cgroup.controllers ]; then echo v2; else echo v1; fi'
+
+export const cgroups: Fact<{ readonly onlyV2: boolean }> = {
+  name: 'os.cgroups',
+  about: 'Whether the host has only version 2 of control groups: {onlyV2}. Used only for findings.',
+  scope: 'host',
+  volatile: true,
+  quick: true,
+  probe: () => ({ argv: ['sh', '-c', PROBE, 'runbook-os-cgroups'] }),
+  parse: ({ code, stdout }) =>
+    code === 0 && /^v[12]\n/.test(stdout) ? { onlyV2: stdout.startsWith('v2') } : undefined,
+}
+
+export const cgroupPage: RulePage = {
+  code: 'RB1144',
+  title: 'The engine is too old for cgroup v2',
+  severity: 'error',
+  acceptable: true,
+  why: 'Docker Engine supports cgroup v2 from 20.10 on. Debian 11, Ubuntu 21.10, RHEL 9 and their successors boot with cgroup v2 alone, where an older engine starts no container.',
+  fix: 'Use engine 20.10 or later, or add `systemd.unified_cgroup_hierarchy=0` to the kernel command line and reboot. If steps of the playbook do that first, accept the finding.',
+  sources: ['https://docs.docker.com/engine/containers/runmetrics/'],
+}
+
+const find = finder([cgroupPage])
+
+function hostsWithOldEngine({ docker }: Topology): readonly HostName[] {
+  // A version in part, such as '20', may mean 20.10.
+  return atLeast(docker.version, '20') ? [] : docker.hosts
+}
+
+export function askCgroups(topology: Topology): readonly FactRef[] {
+  return hostsWithOldEngine(topology).map(host => ask(cgroups, host))
+}
+
+/** Hosts on which the playbook's engine cannot work. An engine that runs is left alone, so that a cluster can still be repaired. */
+export function cgroupFindings(topology: Topology, facts: Facts): readonly Finding[] {
+  return hostsWithOldEngine(topology)
+    .filter(host => answerTo(ask(cgroups, host), facts)?.onlyV2 === true)
+    .filter(host => answerTo(askEngine(topology, host), facts)?.running !== true)
+    .map(host => ({
+      ...find(
+        'RB1144',
+        ['docker', 'version'],
+        `${host} has only cgroup v2, on which Docker Engine ${topology.docker.version} starts no container`,
+        `use engine 20.10 or later, or boot ${host} with systemd.unified_cgroup_hierarchy=0`,
+      ),
+      host,
+    }))
+}

@@ -1,0 +1,153 @@
+import { answerTo, ask, type Fact, type Facts } from '../../plan/fact.ts'
+import { finder } from '../../plan/finder.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { FactRef, HostName, Op } from '../../plan/step.ts'
+import { atLeast } from '../../plan/version.ts'
+import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import type { Model } from '../../twin/estate.ts'
+import { settle } from '../accept.ts'
+import { login } from '../dtr/facts.ts'
+import { exit } from '../os/model.ts'
+import { textArg } from '../os/text.ts'
+import { schemeOf, testerOf } from './facts.ts'
+import { UNIT } from './paths.ts'
+
+/**
+ * Arguments: URL. Sets `auth` to basic, bearer, none or unreachable, and `said` to curl's output. Uses the proxy of the registry's unit. The
+ * certificate is not checked, since a container trusts other authorities than its host.
+ */
+const ASK_UPSTREAM = `set -uf
+command -v curl >/dev/null || exit 127
+for pair in $(systemctl show-environment 2>/dev/null; systemctl show -p Environment --value ${UNIT}.service 2>/dev/null); do
+  case \${pair%%=*} in http_proxy|HTTP_PROXY) export "http_proxy=\${pair#*=}" ;; https_proxy|HTTPS_PROXY|no_proxy|NO_PROXY) export "$pair" ;; esac
+done
+if said=$(curl -sS -k --max-time 10 -o /dev/null -D - "$1/v2/" 2>&1); then
+  auth=$(printf '%s\\n' "$said" | tr A-Z a-z | sed -nE 's/^www-authenticate: *(basic|bearer).*/\\1/p' | sort | tail -n 1)
+else auth=unreachable; fi
+auth=\${auth:-none}`
+
+const PROBE = `${ASK_UPSTREAM}
+echo "$auth"`
+
+/** Arguments: URL, and 'yes' if the mirror can use basic authentication. */
+const REQUIRE_UPSTREAM = `${ASK_UPSTREAM}
+case $auth,$2 in
+  unreachable,*) printf '%s\\n' "$said" >&2; echo "runbook: a mirror cannot start while $1 is unreachable, so this member was left as it is" >&2; exit 3 ;;
+  basic,no) echo "runbook: $1 asks for basic authentication, which a mirror of version 2 cannot use: runbook explain RB1146" >&2; exit 3 ;;
+esac`
+
+/** Arguments: ORIGIN REPOSITORY TAG [REALM SERVICE]. Standard input: curl configuration with the login. Fetches the manifest. */
+const PULL = `set -u
+origin=$1 repository=$2 tag=$3 login=$(cat)
+if [ $# -gt 3 ]; then
+  said=$(printf '%s\\n' "$login" | curl -sS --fail --max-time 60 --config - --get --data-urlencode "service=$5" \\
+    --data-urlencode "scope=repository:$repository:pull" "$4") || { echo "runbook: no token from $4" >&2; exit 1; }
+  login="header = \\"Authorization: Bearer $(printf %s "$said" | tr -d '\\n' | sed -nE 's/.*"(access_)?token" *: *"([^"]*)".*/\\2/p')\\""
+fi
+docker=application/vnd.docker.distribution.manifest oci=application/vnd.oci.image
+code=$(printf '%s\\n' "$login" | curl -sS -k --noproxy '*' --max-time 90 --config - -o /dev/null -w '%{http_code}' \\
+  -H "Accept: $docker.list.v2+json, $docker.v2+json, $oci.index.v1+json, $oci.manifest.v1+json" "$origin/v2/$repository/manifests/$tag") || exit
+[ "$code" = 200 ] && exit
+echo "runbook: the mirror answers $code for $repository:$tag. Check mirrorOf.testImage and the login; journalctl -u ${UNIT} has the upstream's answer" >&2
+exit 22`
+
+export const upstream: Fact<{ readonly auth: string }> = {
+  name: 'registry.upstream',
+  subject: (args, host) => `${textArg(args, 'url')}, seen from ${host}`,
+  about:
+    "How the registry at args {url} answers a mirror's host: {auth: 'basic'|'bearer'|'none'|'unreachable'}. Changes by itself, so it is used only for findings.",
+  scope: 'cluster',
+  volatile: true,
+  probe: args => ({ argv: ['sh', '-c', PROBE, 'runbook-mirror-upstream', textArg(args, 'url')] }),
+  parse({ code, stdout }) {
+    const auth = /^(basic|bearer|none|unreachable)\n/.exec(stdout)?.[1]
+    return code === 0 && auth !== undefined ? { auth } : undefined
+  },
+}
+
+export const upstreamPages: readonly RulePage[] = [
+  {
+    code: 'RB1146',
+    severity: 'error',
+    title: 'The upstream of a mirror asks for basic authentication',
+    why: 'A mirror of version 2 logs in only through a token server. It would start, and answer every pull with 404.',
+    fix: "Use version 3 (`version: '3'`, `image: registry:3`), or give the upstream a `tokenServer`.",
+  },
+  {
+    code: 'RB1147',
+    severity: 'warning',
+    title: 'The upstream of a mirror is unreachable',
+    why: 'A running mirror goes on serving its copies, but it cannot start without its upstream. So apply stops before it restarts a member.',
+    fix: 'Wait until the upstream is back, or correct `mirrorOf.url`, DNS or the firewall. Do not reboot members meanwhile.',
+    acceptable: true,
+  },
+]
+
+const find = finder(upstreamPages)
+
+export function askUpstream({ registry }: Topology): readonly FactRef[] {
+  const url = registry?.mirrorOf?.url
+  return url === undefined ? [] : (registry?.hosts ?? []).map(host => ask(upstream, host, { url }))
+}
+
+export function upstreamFindings(topology: Topology, facts: Facts): readonly Finding[] {
+  const { registry } = topology
+  if (registry?.mirrorOf === undefined) return []
+  const { url } = registry.mirrorOf
+  const hostsThatSee = (auth: string): readonly HostName[] =>
+    registry.hosts.filter(host => answerTo(ask(upstream, host, { url }), facts)?.auth === auth)
+  const path = ['registry', 'mirrorOf', 'url']
+  const cutOff = hostsThatSee('unreachable')
+  const findings: Finding[] = []
+  if (hostsThatSee('basic').length > 0 && !atLeast(registry.version, '3'))
+    findings.push(
+      find(
+        'RB1146',
+        path,
+        `${url} asks for basic authentication, which a mirror of version ${registry.version} cannot use`,
+        "use version: '3' with image: registry:3",
+      ),
+    )
+  if (cutOff.length > 0)
+    findings.push(
+      find(
+        'RB1147',
+        path,
+        `${cutOff.join(', ')} cannot reach ${url}, and a mirror does not start without it`,
+        `try there: curl ${url}/v2/`,
+      ),
+    )
+  return settle(topology, upstreamPages, findings)
+}
+
+/** Ops that come before a member is touched. They fail if the mirror could not start again, or could not log in. */
+export function requireUpstream({ mirrorOf, version }: RegistrySpec): readonly Op[] {
+  if (mirrorOf === undefined) return []
+  const knowsBasic = atLeast(version, '3') ? 'yes' : 'no'
+  return [
+    {
+      exec: { argv: ['sh', '-c', REQUIRE_UPSTREAM, 'runbook-mirror-require', mirrorOf.url, knowsBasic] },
+      timeoutSeconds: 30,
+    },
+  ]
+}
+
+/** Ops that fetch the test image through a member that has just started. None if the mirror has no test image. */
+export function pullThroughMirror(spec: RegistrySpec): readonly Op[] {
+  const { mirrorOf, tokenServer, port } = spec
+  if (mirrorOf?.testImage === undefined) return []
+  const [repository = '', tag = 'latest'] = mirrorOf.testImage.split(':')
+  const tester = testerOf(spec)
+  const words = [
+    ...[`${schemeOf(spec)}://127.0.0.1:${port}`, repository, tag],
+    ...(tokenServer === undefined ? [] : [tokenServer.realm, tokenServer.service]),
+  ]
+  const stdin = tester ? login(tester.username, tester.password) : ''
+  return [{ exec: { argv: ['sh', '-c', PULL, 'runbook-mirror-pull', ...words], stdin }, timeoutSeconds: 180 }]
+}
+
+/** On simulated hosts every upstream is reachable, uses tokens and has the test image. */
+export const mirrorModel: Model = ({ argv: [, , , name] }) => {
+  if (name === 'runbook-mirror-upstream') return exit(0, 'bearer\n')
+  return name === 'runbook-mirror-require' || name === 'runbook-mirror-pull' ? exit(0) : undefined
+}

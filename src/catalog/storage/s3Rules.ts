@@ -1,0 +1,84 @@
+import { finder } from '../../plan/finder.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { StorageSpec, Topology } from '../../playbook/topology.ts'
+import { awsEndpoint, isAwsRegion, isBuiltInRegion } from './awsRegions.ts'
+
+type S3 = Extract<StorageSpec, { kind: 's3' }>
+
+export const s3Pages: readonly RulePage[] = [
+  {
+    code: 'RB1016',
+    severity: 'error',
+    title: 'Not the name of an AWS region',
+    why: "Without `endpoint` the bucket is at Amazon, and the registry's S3 driver does not start with a region that it does not know.",
+    fix: 'Write the region as AWS does, such as eu-central-1. For another S3 store, add its `endpoint`.',
+    acceptable: true,
+  },
+  {
+    code: 'RB1017',
+    severity: 'warning',
+    title: 'The AWS region is newer than the S3 driver',
+    why: 'The S3 driver has a fixed list of regions. With any other it stops with "invalid region provided", unless it is given an endpoint.',
+    fix: "For DTR, write the region's `endpoint` as the message shows it. The open registry gets that endpoint from runbook, so there the finding is a note.",
+    acceptable: true,
+  },
+  {
+    code: 'RB1018',
+    severity: 'error',
+    title: 'Google Cloud Storage through its S3 interface',
+    why: "The registry's S3 driver deletes several objects in one request and copies large layers in parts. Google's S3 interface is reported to refuse both, so pushes fail.",
+    fix: 'With DTR, use `kind: gcs`. With the open registry, use NFS (Filestore) or another S3 store. If pushes work in your project, accept the finding.',
+    acceptable: true,
+  },
+  {
+    code: 'RB1019',
+    severity: 'note',
+    title: 'Clients pull layers from the object store',
+    why: 'DTR answers a request for a layer with a redirect to the store. Pulls fail on every client that cannot reach the endpoint or does not trust its certificate.',
+    fix: "Open the endpoint to clients, or turn redirects off in DTR's storage settings.",
+  },
+]
+
+const find = finder(s3Pages)
+
+/** Findings about an S3 bucket that the registry's driver or its clients cannot use. */
+export function s3Rules({ dtr }: Topology, storage: S3): readonly Finding[] {
+  const { endpoint } = storage
+  if (endpoint === undefined) return regionRules(storage, dtr !== undefined)
+  const path = ['storage', 'endpoint']
+  if (/^https?:\/\/([^/]+\.)?storage(\.[a-z0-9-]+\.rep)?\.googleapis\.com\b/i.test(endpoint)) {
+    const help = dtr === undefined ? 'use nfs, or another S3 store' : "use 'kind: gcs'"
+    return [
+      find('RB1018', path, 'Google Cloud Storage refuses S3 calls that the registry needs for a push', help),
+    ]
+  }
+  if (dtr === undefined || /\.amazonaws\./i.test(endpoint)) return []
+  return [
+    find('RB1019', path, `DTR sends clients to ${endpoint} for layers`, 'check that every client reaches it'),
+  ]
+}
+
+function regionRules(storage: S3, isDtr: boolean): readonly Finding[] {
+  const { region } = storage
+  const path = ['storage', 'region']
+  if (isBuiltInRegion(region)) return []
+  if (!isAwsRegion(region))
+    return [
+      find(
+        'RB1016',
+        path,
+        `'${region}' is no region of AWS`,
+        "write it as in eu-central-1, or add the store's 'endpoint'",
+      ),
+    ]
+  const url = awsEndpoint(storage)
+  const message = `the region ${region} is newer than the registry's list of regions`
+  return isDtr
+    ? [find('RB1017', path, message, `add 'endpoint: ${url}'`)]
+    : [
+        {
+          ...find('RB1017', path, `${message}, so runbook gives it the endpoint ${url}`, 'nothing to do'),
+          severity: 'note',
+        },
+      ]
+}

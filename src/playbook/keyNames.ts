@@ -1,0 +1,45 @@
+import type { Path } from './placed.ts'
+
+/** The thing that the keys of a mapping name, and the form of such a name. */
+interface KeyNames {
+  readonly of: string
+  readonly form: string
+}
+
+const MAPPINGS: readonly (KeyNames & { readonly at: RegExp })[] = [
+  {
+    at: /^hosts$/,
+    of: 'a host',
+    form: "letters, digits, '-' and '.', beginning and ending with a letter or digit, as in 'm1'",
+  },
+  {
+    at: /\.servedBy$/,
+    of: 'a member',
+    form: "letters, digits and . _ -, beginning with a letter or digit, as in 'r1'",
+  },
+  {
+    at: /^registry\.users$/,
+    of: 'a user',
+    form: "letters, digits and . _ @ $ + -, beginning with a letter or digit, as in 'alice'",
+  },
+  {
+    at: /\.labels$/,
+    of: 'a label',
+    form: "letters, digits and . _ -, beginning and ending with a letter or digit, as in 'com.example.zone'",
+  },
+  {
+    at: /^ucp\.config$/,
+    of: "a table of UCP's configuration",
+    form: "small letters, digits, '_' and '.', as in 'auth.sessions'",
+  },
+  {
+    at: /^ucp\.config\./,
+    of: 'a setting of UCP',
+    form: "small letters, digits and '_', as in 'lifetime_minutes'",
+  },
+]
+
+/** Describes the keys of the mapping at this path of a playbook; undefined for any other mapping. */
+export function keyNames(path: Path): KeyNames | undefined {
+  return MAPPINGS.find(({ at }) => at.test(path.join('.')))
+}

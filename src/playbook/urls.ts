@@ -1,0 +1,26 @@
+import { nodeAt, type Placed } from './placed.ts'
+import type { SchemaProblem } from './validate.gen.js'
+
+const URL_KEYS = [
+  'dtr/externalUrl',
+  'registry/externalUrl',
+  'registry/mirrorOf/url',
+  'registry/tokenServer/realm',
+  'storage/endpoint',
+  'storage/authUrl',
+]
+/** Names from which URLs are built. */
+const NAME_KEYS = ['loadBalancer/ucp/name', 'loadBalancer/dtr/name', 'loadBalancer/registry/name']
+
+/** Finds URLs and names that match their pattern and still cannot be parsed, such as port 99999 or the address 300.1.1.1. */
+export function findInvalidUrls(root: Placed, known: readonly SchemaProblem[]): readonly SchemaProblem[] {
+  return [...URL_KEYS, ...NAME_KEYS].flatMap(key => {
+    const value = nodeAt(root, key.split('/'))?.value
+    const instancePath = `/${key}`
+    if (typeof value !== 'string' || known.some(error => error.instancePath === instancePath)) return []
+    const url = URL_KEYS.includes(key) ? value : `https://${value.includes(':') ? `[${value}]` : value}`
+    return URL.canParse(url)
+      ? []
+      : [{ instancePath, schemaPath: '#/pattern', keyword: 'pattern', params: {} }]
+  })
+}
