@@ -6,6 +6,7 @@ import { plain, serviceRuns } from '../os/steps.ts'
 import { engineRuns } from './engine.ts'
 import { enginePackages } from './packages.ts'
 import { reached } from './facts.ts'
+import { findServedFronts, isBackInService, waitForPeers } from './inService.ts'
 import { askEngine, swarmSays } from './preflight.ts'
 import { leavesUnlocked } from './unlock.ts'
 import { engineMove } from './versions.ts'
@@ -90,6 +91,7 @@ export function upgradeStep(
     : []
   const unlocked = leavesUnlocked(topology, facts, host)
   const fronts = frontsOf(topology)
+  const served = findServedFronts(topology, facts, host)
   const availability = swarm?.nodes?.[host]?.availability ?? 'active'
   return {
     ...plain,
@@ -111,9 +113,16 @@ export function upgradeStep(
       ...stillWell(topology, facts, host, isManager),
     ],
     during: duringOf(topology, host, isManager),
-    goal: [runs, serviceRuns(host, 'docker'), ...back.slice(1), ...(inSwarm ? [node({ availability })] : [])],
+    goal: [
+      runs,
+      serviceRuns(host, 'docker'),
+      ...back.slice(1),
+      ...(inSwarm ? [node({ availability })] : []),
+      ...isBackInService(topology, facts, host, served),
+    ],
     run: [
       ...packages.send,
+      ...waitForPeers(topology, facts, host, served),
       ...takeOut(topology, facts, host, fronts),
       ...out,
       ...packages.source,

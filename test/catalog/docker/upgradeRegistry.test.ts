@@ -41,10 +41,11 @@ describe('an engine upgrade of a host that clients are sent to', () => {
       /systemctl restart docker/,
       /dtr\.ping[\s\S]*dtr\.cluster/,
       /haproxy-set ready dtr_http\S*\/d2/,
-      /loadBalancer\.haproxy/,
+      /loadBalancer\.haproxy.*"d2":"up"/,
     ].map(part => at(lines, part))
     expect(order).toEqual([...order].sort((a, b) => a - b))
-    expect(order[0]).toBe(0)
+    // Only the wait for its peers comes before.
+    expect(order[0]).toBe(1)
     const { performance, lowest } = await watched(plan, estate)
     expect(performance.run.outcome).toBe('done')
     expect(lowest).toBeGreaterThanOrEqual(0)
@@ -67,7 +68,8 @@ describe('an engine upgrade of a host that clients are sent to', () => {
   it('takes a manager out of UCP’s pools', async () => {
     const { plan } = await behind(['m2'])
     const lines = words(plan, 'docker.upgrade@m2')
-    expect(lines[0]).toMatch(/haproxy-set drain ucp_https\/m2 ucp_kube\/m2|ucp_kube\/m2 ucp_https\/m2/)
+    expect(lines[0]).toMatch(/wait .*"m1":"up".*"m3":"up"/)
+    expect(lines[1]).toMatch(/haproxy-set drain ucp_https\/m2 ucp_kube\/m2|ucp_kube\/m2 ucp_https\/m2/)
     expect(lines.filter(line => /haproxy-set ready/.test(line))).toHaveLength(1)
   })
 

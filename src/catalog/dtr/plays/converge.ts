@@ -105,13 +105,16 @@ export const converge: Play = given => {
   else if (!stopped.includes(donor) && !intent.unstored.includes(donor.id)) add([first(made, needs())])
   if (intent.migrates === undefined) add(objectStorage(made, needs()))
   const isTaken = ({ host }: ReplicaSpec): boolean => intent.inTheWay.some(one => one.host === host)
+  // The removal has drained that host and port in the balancer, and the join is to put them back.
+  const isReplacing = ({ host, httpsPort }: ReplicaSpec): boolean =>
+    [...intent.broken, ...intent.inTheWay].some(one => one.host === host && one.httpsPort === httpsPort)
   // One place is cleared and taken again before the next: all at once could leave a single member.
   const free = wanted.dtr.replicas.filter(one => !isTaken(one))
   for (const replica of [...free, ...wanted.dtr.replicas.filter(isTaken)]) {
     for (const one of intent.inTheWay) if (one.host === replica.host) add([removal(now, one)])
     const isMoved = intent.moved.some(moved => moved.id === replica.id)
     if (replica !== donor && !stopped.includes(replica) && !isMoved)
-      add([join(now, replica, needs(), isGoing(replica.id))])
+      add([join(now, replica, needs(), isGoing(replica.id) || isReplacing(replica))])
     staying.add(replica.id)
   }
   for (const one of intent.leavers) add([removal(now, one)])

@@ -2,6 +2,7 @@ import type { Change, Check, Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { putBack, takeOut } from '../../loadBalancer/bracket.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
+import { isBackInService } from '../../docker/inService.ts'
 import { joinCommand, removeCommand, RUN_LIMIT_SECONDS } from '../commands.ts'
 import { login } from '../facts.ts'
 import { askMark, askMember, askReplica, clusterIsWhole, isNotUnwell, replicaIsUp } from '../questions.ts'
@@ -18,7 +19,7 @@ export function join(
   making: Making,
   replica: ReplicaSpec,
   needs: readonly StepId[],
-  /** An id that has just been taken out comes back: the goal says so, as its removal's said the contrary. */
+  /** A member of this id, or on this host, has just been taken out: the goal says that it is back, also in the balancer. */
   again = false,
   /** What its host carries of this id belongs to a registry that is no more: it goes as soon as the one that is has said that it does not know it. */
   leftovers = false,
@@ -30,6 +31,7 @@ export function join(
           ...askMember(making, donor, replica.id),
           is: { ok: true, fresh: true, present: true, copies: true },
         },
+        ...isBackInService(making.topology, making.facts, replica.host, ['dtr']),
       ]
     : []
   const takeBack = removeCommand(run, donor, replica.id)

@@ -1,6 +1,7 @@
 import type { Check, HostName, Op, Step, StepId, Value } from '../../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../../playbook/topology.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
+import { isBackInService, waitForPeers } from '../../docker/inService.ts'
 import { steer } from '../../loadBalancer/steer.ts'
 import { renew, renewed, takeOut } from '../../loadBalancer/bracket.ts'
 import { certificateFlags, reconfigureCommand, RUN_LIMIT_SECONDS } from '../commands.ts'
@@ -76,6 +77,7 @@ export function ports(making: Making): readonly Make[] {
       host: through.host,
       during: [{ ...askMember(making, through, id), is: { ok: false } }],
       run: [
+        ...waitForPeers(topology, facts, replica.host, ['dtr']),
         ...takeOut(topology, facts, replica.host),
         ...before(making),
         exec(making, reconfigureCommand(making.run, replica, flags)),
@@ -83,7 +85,11 @@ export function ports(making: Making): readonly Make[] {
         ...renew(mixed, facts, replica.host),
       ],
       // The last one leaves the balancer as the playbook means it; what those before leave does not last.
-      goal: [...replicaGoal(making, replica), ...(later.size === 0 ? renewed(mixed, facts) : [])],
+      goal: [
+        ...replicaGoal(making, replica),
+        ...isBackInService(topology, facts, replica.host, ['dtr']),
+        ...(later.size === 0 ? renewed(mixed, facts) : []),
+      ],
     })
   })
 }

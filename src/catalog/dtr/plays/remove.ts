@@ -1,8 +1,9 @@
 import { ask } from '../../../plan/fact.ts'
 import type { Check, Step, StepId } from '../../../plan/step.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
+import { waitForPeers } from '../../docker/inService.ts'
 import { takeOut } from '../../loadBalancer/bracket.ts'
-import type { SeenMember, Stray } from '../members.ts'
+import { engineIsOff, type SeenMember, type Stray } from '../members.ts'
 import { destroyCommand, removeCommand, RUN_LIMIT_SECONDS } from '../commands.ts'
 import { half, login } from '../facts.ts'
 import { askMember, askReplica, isNotUnwell } from '../questions.ts'
@@ -41,6 +42,7 @@ export function remove(
     requires: [...readyForBootstrapper(making), ...(well ? staying : [donor.id]).map(isWell)],
     during: [],
     run: [
+      ...(well && victim.host !== undefined ? waitForPeers(topology, facts, victim.host, ['dtr']) : []),
       ...(victim.host === undefined ? [] : takeOut(topology, facts, victim.host)),
       haveImage(making),
       {
@@ -107,10 +109,12 @@ function noHalf({ id, host, state }: SeenMember): readonly Check[] {
 
 /** Nothing of it is on its host any more, where that host can be asked and carries nothing else. */
 function nothingLeft(
-  { topology, intent }: Making,
+  { topology, intent, facts }: Making,
   { id, host }: { readonly id: string; readonly host: string | undefined },
 ): readonly Check[] {
   if (host === undefined || topology.hosts[host] === undefined) return []
+  // No step starts the engine of a host that has no role.
+  if (!topology.docker.hosts.includes(host) && engineIsOff(topology, facts, host)) return []
   const others = intent.census.carried.some(one => one.host === host && one.id !== id)
   return others ? [] : [{ ...askReplica({ host }), is: null }]
 }

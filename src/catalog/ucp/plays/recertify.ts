@@ -1,6 +1,8 @@
+import { holds } from '../../../plan/check.ts'
 import { answerTo, type Facts } from '../../../plan/fact.ts'
 import type { Change, Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { CertificateSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
+import { isBackInService, waitForPeers } from '../../docker/inService.ts'
 import { putBack, takeOut } from '../../loadBalancer/bracket.ts'
 import { plain } from '../../os/steps.ts'
 import { isHealthy } from '../cluster.ts'
@@ -69,7 +71,10 @@ export function recertify(
     exec: certificatePut(name, content),
     timeoutSeconds: 60,
   })
-  const goal = [isInForce(ucp, certificates, host), isHealthy(ucp, host)]
+  const renewed = [isInForce(ucp, certificates, host), isHealthy(ucp, host)]
+  // A manager that has the certificate is not restarted merely because somebody has drained it.
+  const isDone = renewed.every(check => holds(check, facts))
+  const goal = [...renewed, ...(isDone ? [] : isBackInService(topology, facts, host, ['ucp']))]
   const restart: readonly Op[] = [
     ...out,
     { exec: restartCommand, timeoutSeconds: 120 },
@@ -88,6 +93,7 @@ export function recertify(
     requires: ucp.managers.map(one => isHealthy(ucp, one)),
     goal,
     run: [
+      ...waitForPeers(topology, facts, host, ['ucp']),
       { exec: keepCommand(tag), timeoutSeconds: 60 },
       put('ca.pem', { file: ca.file, sha256: ca.sha256 }),
       put('cert.pem', { file: cert.file, sha256: cert.sha256 }),
