@@ -92,7 +92,7 @@ export function canPush({ topology, facts }: Pick<Context, 'topology' | 'facts'>
 }
 
 /** Where the login and push happen: an application worker, as its users would, else the first replica's host. */
-function clientOf({ ucp, dtr }: Topology, donor: ReplicaSpec): HostName {
+export function clientOf({ ucp, dtr }: Topology, donor: ReplicaSpec): HostName {
   const holders = dtr?.replicas.map(one => one.host) ?? []
   return ucp?.workers.find(host => !holders.includes(host)) ?? donor.host
 }
@@ -107,7 +107,7 @@ export function askImage(wanted: Wanted, replica: ReplicaSpec): FactRef {
   return { fact: image.name, host: replica.host, args: imageOf(wanted, replica) }
 }
 
-function imageOf({ dtr, ucp }: Wanted, { httpsPort }: ReplicaSpec) {
+export function imageOf({ dtr, ucp }: Wanted, { httpsPort }: ReplicaSpec) {
   return {
     registry: registryName(dtr.externalUrl),
     port: httpsPort,

@@ -7,6 +7,7 @@ import type { Product, StatusRow } from '../product.ts'
 import { isLicensed } from '../ucp/cluster.ts'
 import { askImage, canPush, converge } from './converge.ts'
 import { facts } from './facts.ts'
+import { askFront, front, frontRows } from './front.ts'
 import { kinds } from './kinds.ts'
 import { model } from './model.ts'
 
@@ -14,13 +15,16 @@ import { model } from './model.ts'
 export const acceptance: Product = {
   name: 'acceptance',
   wanted: topology => wantedOf(topology) !== undefined,
-  facts,
+  facts: [...facts, front],
   asks: ({ ucp }) => (ucp && !ucp.license ? ucp.managers.map(isLicensed) : []),
   plays: { converge },
   quorums: () => [],
   healthy,
   status: (topology, seen) =>
-    canPush({ topology, facts: seen }) ? images(topology).map(check => row(check, seen)) : [],
+    canPush({ topology, facts: seen })
+      ? [...images(topology).map(check => row(check, seen)), ...frontRows(topology, seen)]
+      : [],
+  reports: (topology, seen) => [askFront(topology, seen) ?? []].flat(),
   rules: () => [],
   findings: (topology, seen) =>
     canPush({ topology, facts: seen })

@@ -21,6 +21,7 @@ export const model: Model = (line, host, estate) => {
   if (named === 'runbook-acceptance-push')
     return { tookMs: 4_000, finish: now => push(now, host, words, stdin) }
   if (named === 'runbook-acceptance-pull') return pull(estate, host, words, stdin)
+  if (named === 'runbook-acceptance-front') return pullThroughFront(estate, words, stdin)
   if (named === 'runbook-acceptance-tag') return tagSeen(estate, host, words, stdin)
   return undefined
 }
@@ -141,6 +142,17 @@ function pull(
   // Metadata is replicated, blobs are not: a replica on another storage knows the tag and has nothing behind it.
   if (!found.stores.includes(storeName(estate, dtr, id))) return exit(0, `broken ${found.digest}\n`)
   return exit(0, `digest ${found.digest} blobs 2\n`)
+}
+
+function pullThroughFront(
+  estate: Estate,
+  [registry = '', , ...image]: readonly string[],
+  config: string,
+): Exit {
+  const dtr = twinDtr(estate)
+  const replica = dtr?.members[frontOf(estate, dtr) ?? '']
+  if (!replica) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
+  return pull(estate, replica.host, [registry, String(replica.httpsPort), ...image], config)
 }
 
 /** Every replica has the metadata, also one that does not see the image. */

@@ -1,6 +1,6 @@
 /**
  * Shell texts of the acceptance, each named by the word that follows it in argv. Credentials arrive on stdin and go to this
- * host's own loopback, except for the login itself, which is what is being tested.
+ * host's own loopback, except where the public name is what is being tested.
  */
 
 /**
@@ -40,23 +40,14 @@ docker rmi "$image" >/dev/null 2>&1
 docker --config "$dir" logout "$1" >/dev/null 2>&1
 exit "$code"`
 
-/**
- * Words: REGISTRY PORT REPOSITORY …; stdin: curl configuration with the login. Beginning of what pulls through the replica on this host: after it
- * `as` is curl with the right to pull from the repository, `$url` the registry, `$accept` the manifests that are read.
- */
-export const asPuller = `set -u
+const READ_WORDS = `set -u
 registry=$1 port=$2 repository=$3 ref=$4
 config=$(cat)
 name=\${registry%:*}
-own=https://$registry url=https://$name:$port
-get() { curl -sS -k --max-time 10 --resolve "$name:$port:127.0.0.1" -H "Host: $registry" "$@"; }
-challenge=$(get -o /dev/null -D - "$url/v2/") || {
-  code=$?
-  # Nobody listens: no replica is here (70), or one that is down (7), of which nothing can be told.
-  [ "$code" != 7 ] || { command -v docker >/dev/null && [ -n "$(docker ps -aq --filter name=dtr-nginx- 2>&1)" ]; } || code=70
-  exit "$code"
-}
-denied='status 404'
+own=https://$registry url=https://$name:$port`
+
+/** Needs `get` and `$challenge`, the headers of GET /v2/. */
+const LOG_IN = `denied='status 404'
 challenge=$(printf '%s' "$challenge" | tr -d '\\r' | grep -i '^www-authenticate:')
 case $challenge in
   *[Bb]earer*)
@@ -74,6 +65,20 @@ as() { printf '%s\\n' "$config" | get --config - "$@"; }
 accept='Accept: application/vnd.docker.distribution.manifest.v2+json, application/vnd.oci.image.manifest.v1+json, application/vnd.docker.distribution.manifest.list.v2+json, application/vnd.oci.image.index.v1+json'
 # Of a list, as for several platforms, the digest of its first image; nothing of an image.
 first_of() { tr -d '\\n' | sed -n 's/.*"manifests" *: *\\[//p' | grep -o 'sha256:[0-9a-f]\\{64\\}' | head -n 1; }`
+
+/**
+ * Words: REGISTRY PORT REPOSITORY …; stdin: curl configuration with the login. Beginning of what pulls through the replica on this host: after it
+ * `as` is curl with the right to pull from the repository, `$url` the registry, `$accept` the manifests that are read.
+ */
+export const asPuller = `${READ_WORDS}
+get() { curl -sS -k --max-time 10 --resolve "$name:$port:127.0.0.1" -H "Host: $registry" "$@"; }
+challenge=$(get -o /dev/null -D - "$url/v2/") || {
+  code=$?
+  # Nobody listens: no replica is here (70), or one that is down (7), of which nothing can be told.
+  [ "$code" != 7 ] || { command -v docker >/dev/null && [ -n "$(docker ps -aq --filter name=dtr-nginx- 2>&1)" ]; } || code=70
+  exit "$code"
+}
+${LOG_IN}`
 
 /** Behind `asPuller`: sets `digest` to that of the tag. Where there is none it prints `absent` and ends. */
 const READ_TAG = `head=$(as -o /dev/null -D - -w 'status %{http_code}\\n' -H "$accept" "$url/v2/$repository/manifests/$ref") || exit
@@ -96,16 +101,8 @@ ${READ_TAG}
 echo "digest $digest"
 case \${5-} in '') ;; "$digest") echo same ;; *) echo other ;; esac`
 
-/**
- * Words: REGISTRY PORT REPOSITORY TAG-OR-DIGEST; stdin: curl configuration with the login. Read-only: pulls through the replica
- * on this host, under the registry's own name. Reads the tag's digest, then the manifest by that digest and every blob it
- * names, and adds each up. Prints \`digest D blobs N\`, or \`absent\`, or \`broken D\`. Ends with 70 where no replica is.
- * A login that was given a token and is then refused asked for a repository nobody has made: absent, as with 404.
- * The token endpoint is the one the registry names, and only under its own name: the login goes nowhere else.
- */
-export const pullScript = `${asPuller}
-${READ_TAG}
-sum() { echo "sha256:$(sha256sum | cut -d ' ' -f 1)"; }
+/** Behind `READ_TAG`: adds up the manifest and every blob that it names. */
+const CHECK_IMAGE = `sum() { echo "sha256:$(sha256sum | cut -d ' ' -f 1)"; }
 # A shell takes away the line ends behind a text.
 fetch() {
   body=$(as -H "$accept" "$url/v2/$repository/manifests/$1"; echo .)
@@ -121,3 +118,30 @@ for blob in $(printf %s "$body" | grep -o 'sha256:[0-9a-f]\\{64\\}' | sort -u); 
   count=$((count + 1))
 done
 echo "digest $digest blobs $count"`
+
+/**
+ * Words: REGISTRY PORT REPOSITORY TAG-OR-DIGEST; stdin: curl configuration with the login. Read-only: pulls through the replica
+ * on this host, under the registry's own name. Reads the tag's digest, then the manifest by that digest and every blob it
+ * names, and adds each up. Prints \`digest D blobs N\`, or \`absent\`, or \`broken D\`. Ends with 70 where no replica is.
+ * A login that was given a token and is then refused asked for a repository nobody has made: absent, as with 404.
+ * The token endpoint is the one the registry names, and only under its own name: the login goes nowhere else.
+ */
+export const pullScript = `${asPuller}
+${READ_TAG}
+${CHECK_IMAGE}`
+
+/**
+ * Words and output as of `pullScript`, but by the registry's public name, so through the balancer. The password leaves this host, so the
+ * certificate is checked as the engine checks it. With a token for pulls in hand it no longer is: layers may come from a store that has
+ * another authority, and their digests are checked.
+ */
+export const frontScript = `${READ_WORDS}
+ca=/etc/docker/certs.d/$registry/ca.crt
+get() {
+  if [ -n "\${token-}" ]; then set -- -k "$@"; elif [ -r "$ca" ]; then set -- --cacert "$ca" "$@"; fi
+  curl -sS --max-time 10 -H "Host: $registry" "$@"
+}
+challenge=$(get -o /dev/null -D - "$url/v2/") || exit
+${LOG_IN}
+${READ_TAG}
+${CHECK_IMAGE}`

@@ -2,6 +2,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { FactRef } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { findPullFailure, findPushFailure } from '../acceptance/front.ts'
 import type { ProductHealth } from '../product.ts'
 import { membersOf } from './members.ts'
 import { clocksApart } from './clockFindings.ts'
@@ -39,6 +40,16 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
       state: 'unknown',
       verdict: [words.unknown],
       recipe: `${census.untold.join(', ')} did not tell what is there of the registry: see that ${census.untold.length === 1 ? 'the host answers and its engine runs' : 'these hosts answer and their engines run'}`,
+    }
+  const pullFailure = findPullFailure(topology, facts)
+  const failure = pullFailure ?? findPushFailure(topology, facts)
+  if (verdict === 'healthy' && failure !== undefined)
+    return {
+      ...common,
+      state: 'degraded',
+      verdict: [words.degraded],
+      allows: allowed[verdict],
+      recipe: `every replica is healthy, but a ${pullFailure === undefined ? 'push to' : 'pull from'} ${wanted.dtr.externalUrl} fails: ${failure}`,
     }
   const cutOff = withoutStorage(topology, facts).map(({ host }) => host)
   const suspects = verdict === 'no-login' ? census.failingManagers : []

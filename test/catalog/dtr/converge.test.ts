@@ -147,8 +147,8 @@ describe('a registry on the twin', () => {
     expect(again.done.events.filter(event => event.kind === 'op-started')).toEqual([])
     expect(codes(again.facts)).toEqual([])
     const rows = products.flatMap(product => product.status(topology, again.facts))
-    // The playbook wants backups, and none was made yet.
-    expect(rows.filter(row => row.state !== 'ok').map(({ item }) => item)).toEqual(['backup'])
+    // The playbook wants backups, and none was made yet. Only `status` itself tries a client's pull.
+    expect(rows.filter(row => row.state !== 'ok').map(({ item }) => item)).toEqual(['client: pull', 'backup'])
     expect(rows.map(row => row.detail)).toContain('3 of 3 members healthy')
     const database = again.plan.quorums.find(one => one.name === 'DTR database')
     expect(database && tally(database, again.facts)).toEqual({ members: 3, up: 3, spare: 1 })

@@ -1,0 +1,110 @@
+import { answerTo, ask, type Fact, type Facts } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { askEngine } from '../docker/preflight.ts'
+import { curlUser } from '../dtr/facts.ts'
+import { askSettings, donorOf, wantedOf } from '../dtr/questions.ts'
+import { withoutStorage } from '../dtr/withoutStorage.ts'
+import { asItIs, isMissing, textArg } from '../os/text.ts'
+import type { StatusRow } from '../product.ts'
+import { canPush, clientOf, imageOf } from './converge.ts'
+import { frontScript } from './scripts.ts'
+
+/** Exit codes of curl, in the terms of a client of the registry. */
+const CURL_FAILURES: { readonly [code: number]: string } = {
+  6: 'the name does not resolve',
+  7: 'the connection is refused',
+  28: 'the connection times out',
+  35: 'the connection is closed before TLS, as by a balancer without a healthy replica',
+  52: 'the connection is closed without an answer',
+  56: 'the connection is reset',
+  60: 'the certificate is not trusted',
+}
+
+type Pull = { readonly pulled: 'whole' | 'absent' | 'broken' | 'failed'; readonly why?: string }
+
+export const front: Fact<Pull> = {
+  name: 'acceptance.front',
+  subject: (_, host) => `a pull by the registry's public name from ${host}`,
+  about:
+    "A login and a pull of the proof image by the registry's public name, so through the balancer, args {registry, port, repository, ref, username, password}: null without curl, else {pulled: whole, absent, broken or failed, why}. The password is sent only to a certificate that this host trusts.",
+  scope: 'cluster',
+  volatile: true,
+  probe: args => ({
+    argv: [
+      ...['sh', '-c', frontScript, 'runbook-acceptance-front'],
+      ...['registry', 'port', 'repository', 'ref'].map(name => textArg(args, name)),
+    ],
+    stdin: curlUser(args),
+  }),
+  parse(exit, _, masked = asItIs) {
+    if (isMissing(exit, 'curl')) return null
+    if (exit.code === undefined) return undefined
+    const [line = ''] = masked(exit.stderr.trim()).split('\n')
+    const said = (/"message" *: *"([^"]+)/.exec(line)?.[1] ?? line).slice(0, 200)
+    if (exit.code !== 0)
+      return { pulled: 'failed', why: CURL_FAILURES[exit.code] ?? `the registry answers '${said}'` }
+    const [word] = exit.stdout.trim().split(' ')
+    if (word === 'broken') return { pulled: word, why: 'a manifest or layer does not match its digest' }
+    return word === 'digest' ? { pulled: 'whole' } : word === 'absent' ? { pulled: word } : undefined
+  },
+}
+
+/** The pull as a client does it, from the host that `apply` pushed from or another that answers. Undefined where DTR has no clients. */
+export function askFront(topology: Topology, facts: Facts) {
+  const wanted = wantedOf(topology)
+  if (!wanted || !canPush({ topology, facts }) || topology.loadBalancer?.dtr?.servedBy) return undefined
+  const donor = donorOf(wanted, facts)
+  const client = [clientOf(topology, donor), donor.host].find(host =>
+    answerTo(askEngine(topology, host), facts),
+  )
+  const port = Number(new URL(wanted.dtr.externalUrl).port || 443)
+  return client === undefined ? undefined : ask(front, client, { ...imageOf(wanted, donor), port })
+}
+
+/** The reason why a client's pull fails; undefined if it works or was not tried. */
+export function findPullFailure(topology: Topology, facts: Facts): string | undefined {
+  const question = askFront(topology, facts)
+  return question && answerTo(question, facts)?.why
+}
+
+/** The reason why a client's push would fail, as far as that shows without writing. */
+export function findPushFailure(topology: Topology, facts: Facts): string | undefined {
+  const [wanted, question] = [wantedOf(topology), askFront(topology, facts)]
+  const pull = question && answerTo(question, facts)
+  if (!wanted || !pull) return undefined
+  if (pull.pulled === 'failed') return pull.why
+  if (answerTo(askSettings(wanted, donorOf(wanted, facts)), facts)?.readOnly)
+    return 'the registry is read-only'
+  const cutOff = withoutStorage(topology, facts)
+  return cutOff.length === wanted.dtr.replicas.length ? 'no replica reaches the storage' : undefined
+}
+
+/** What a client gets: one row for a pull, and one for a push. */
+export function frontRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const question = askFront(topology, facts)
+  const pull = question && answerTo(question, facts)
+  if (!question || pull === null) return []
+  const name = textArg(question.args, 'registry')
+  const row = (verb: string, state: StatusRow['state'], detail: string): StatusRow => ({
+    item: `client: ${verb}`,
+    host: question.host,
+    state,
+    detail: `${name}: ${detail}`,
+  })
+  if (pull === undefined) return [row('pull', 'unknown', 'could not tell')]
+  const pushFailure = findPushFailure(topology, facts)
+  return [
+    pull.why !== undefined
+      ? row('pull', 'degraded', `fails, ${pull.why}`)
+      : pull.pulled === 'absent'
+        ? row('pull', 'absent', 'the login works; no proof image has been pushed')
+        : row('pull', 'ok', 'the login works, and the proof image comes whole'),
+    pushFailure === undefined
+      ? row(
+          'push',
+          'ok',
+          'not tried, since status writes nothing; the login works, and the registry is not read-only',
+        )
+      : row('push', 'degraded', `fails, ${pushFailure}`),
+  ]
+}
