@@ -4,6 +4,7 @@ import type { DockerSpec, Topology } from '../../playbook/topology.ts'
 import { plain, service, serviceRuns, startAlsoAtBoot } from '../os/steps.ts'
 import type { Play } from '../product.ts'
 import { outdated, upgradeStep } from './upgrade.ts'
+import { askAsleep } from './asleep.ts'
 import { engineRuns } from './engine.ts'
 import { enginePackages } from './packages.ts'
 import { askEngine, haltedAs } from './preflight.ts'
@@ -27,8 +28,13 @@ export const converge: Play = given => {
     : given
   const { topology, facts, after } = context
   const upgrades = new Map<HostName, Step>()
-  let last = after
   const due = outdated(topology, facts)
+  // An engine that an earlier run has upgraded must run again before the next one is touched.
+  const stopped = topology.docker.hosts.filter(host => {
+    const engine = answerTo(askEngine(topology, host), facts)
+    return engine?.running === false && engine.asWanted
+  })
+  let last = [...after, ...stopped.map(host => `docker.engine@${host}`)]
   // Its restart would help nobody, and hide from the person who unlocks or mends the swarm there what was wrong.
   const halted = due.filter(host => haltedAs(facts, host))
   for (const host of due.filter(one => !halted.includes(one))) {
@@ -52,7 +58,7 @@ export const present: Play = ({ topology, facts, after }) => {
     const isMissing = seen === null || facts.size === 0
     return docker.install && isMissing
       ? installStep(host, topology, docker.install, after)
-      : startStep(host, docker, after, leavesUnlocked(topology, facts, host))
+      : startStep(host, docker, after, leavesUnlocked(topology, facts, host), seen?.running === false)
   })
 }
 
@@ -67,12 +73,15 @@ function startStep(
   docker: DockerSpec,
   needs: readonly StepId[],
   unlocked: ReturnType<typeof leavesUnlocked>,
+  isOff: boolean,
 ): Step {
   const isInstalled: Check = { ...askEngine({ docker }, host), is: { asWanted: true } }
+  // Any answer will do. Naming the question here has it asked, in a second round, only of engines that are off.
+  const diskIsRead: readonly Check[] = isOff ? [{ ...askAsleep(host), is: {} }] : []
   const title = `Start Docker Engine on ${host}, also at boot`
   const step = service(
     { host, section: SECTION, needs },
-    { name: UNIT, title, requires: [isInstalled], also: [engineRuns(docker, host)] },
+    { name: UNIT, title, requires: [isInstalled, ...diskIsRead], also: [engineRuns(docker, host)] },
   )
   const [enable, ...start] = startAlsoAtBoot(UNIT, startSeconds)
   const run = [...(enable ? [enable] : []), ...unlocked(start)]

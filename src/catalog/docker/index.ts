@@ -1,5 +1,7 @@
 import { answerTo } from '../../plan/fact.ts'
 import type { Product, StatusRow } from '../product.ts'
+import { findSleepingCluster, sleepingPages } from '../recover/sleeping.ts'
+import { asleep } from './asleep.ts'
 import { converge, present } from './converge.ts'
 import { engineRuns } from './engine.ts'
 import { facts } from './facts.ts'
@@ -17,7 +19,7 @@ import { unlockKey } from './unlock.ts'
 export const docker: Product = {
   name: 'docker',
   wanted: topology => topology.docker.hosts.length > 0,
-  facts: [...facts, raft, listed, unlockKey],
+  facts: [...facts, raft, listed, unlockKey, asleep],
   asks,
   plays: { converge, present },
   quorums,
@@ -35,8 +37,12 @@ export const docker: Product = {
     }),
   health: healthAsWhole,
   rules,
-  findings: (topology, seen) => [...findings(topology, seen), ...spareFindings(topology, seen)],
-  pages: [...rulePages, ...pages, sparePage],
+  findings: (topology, seen) => [
+    ...findings(topology, seen),
+    ...spareFindings(topology, seen),
+    ...findSleepingCluster(topology, seen),
+  ],
+  pages: [...rulePages, ...pages, sparePage, ...sleepingPages],
   kinds,
   model,
 }

@@ -17,6 +17,13 @@ export const kinds: readonly KindPage[] = [
     care: 'Interrupts nobody: a running engine is left alone.',
   },
   {
+    kind: 'docker.awake',
+    title: 'Wait for managers whose engines were started',
+    when: 'The engines of so many managers were off that the swarm had no leader.',
+    does: 'Waits until each of them sees a leader, and its UCP is healthy.',
+    care: 'Changes nothing. Managers that wait for their key need `ucp-locked` or `swarm-locked`.',
+  },
+  {
     kind: 'docker.upgrade',
     title: 'Upgrade Docker Engine on one host',
     when: 'A host has an older engine than the playbook. Managers come first, then workers, then registry hosts.',

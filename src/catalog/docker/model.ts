@@ -7,6 +7,7 @@ import {
   engineIsUp,
   engineState,
   engineVersion,
+  nodeOf,
   peekEngine,
   type TwinContainer,
 } from './estate.ts'
@@ -32,6 +33,7 @@ export const model: Model = (line, host, estate, within) => {
     const ended = within?.({ argv: words.slice(3), env: line.env })
     return ended && unlockedAfter(ended, line.stdin ?? '', host, estate)
   }
+  if (program === 'sh' && words[2] === 'runbook-docker-asleep') return listDisk(estate, host)
   if (program === 'sh' && words[2] === INSTALL_NAME) return fromFolder(words.slice(3), host, estate, within)
   if (program === 'curl' && words.includes('--unix-socket')) {
     if (!osOf(estate, host).curl) return notFound('curl')
@@ -71,6 +73,20 @@ export const model: Model = (line, host, estate, within) => {
   if (verb[0] === 'rm') return remove(estate, host, verb)
   if (verb[0] === 'volume') return volumes(estate, host, verb.slice(1))
   return swarmCommand(verb, line.stdin, host, estate)
+}
+
+/** The output of `asleepScript`. */
+function listDisk(estate: Estate, host: string): Exit {
+  const role = nodeOf(estate, host)?.node.role
+  const containers = Object.entries(containersOn(estate, host))
+    .filter(([name]) => /^(ucp-controller|dtr-[a-z-]+-[0-9a-f]{12})$/.test(name))
+    .map(([name, { image, labels }]) => {
+      const version = labels['com.docker.dtr.version']
+      return `container ${name} ${version === undefined ? image : image.replace(/[^:]*$/, version)} `
+    })
+  const swarm =
+    peekEngine(estate, host).swarm === null ? [] : ['member', ...(role === 'manager' ? [role] : [])]
+  return exit(0, [...swarm, ...containers, 'end\n'].join('\n'))
 }
 
 /** Packages that came as files. The twin knows what the playbook's own are; what they need beside them is there. */

@@ -3,6 +3,7 @@ import { answerTo, ask, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
+import { askAsleep, findFormerHosts } from '../docker/asleep.ts'
 import { askEngine } from '../docker/preflight.ts'
 import { clock } from '../os/facts.ts'
 import { compareVersions } from '../../plan/version.ts'
@@ -24,7 +25,7 @@ import { versions } from './upgradeFindings.ts'
 import { converge } from './plays/converge.ts'
 import { founder, renewedUntil } from '../ucp/cluster.ts'
 import { untoldHosts } from './returning.ts'
-import { describeVerdict, recipes } from './verdict.ts'
+import { describeVerdict, recipes, type Verdict } from './verdict.ts'
 import {
   askAsked,
   askCluster,
@@ -50,6 +51,7 @@ export function asks(topology: Topology): readonly FactRef[] {
     .flatMap(host => [askReplica({ host }), askHelper({ host })])
   // Where an engine is off nobody can tell what it carries, and that is not nothing.
   const engines = topology.docker.hosts.map(host => askEngine(topology, host))
+  const former = findFormerHosts(topology).flatMap(host => [askEngine(topology, host), askAsleep(host)])
   const own = replicas.flatMap(one => [
     askReplica(one),
     askMark(one),
@@ -64,7 +66,7 @@ export function asks(topology: Topology): readonly FactRef[] {
   const mounts = replicas.flatMap(one => mountsAs(topology.storage, one) ?? [])
   const keys = replicas.flatMap(one => askStoreKey(wanted, one) ?? [])
   const clocks = replicas.length > 1 ? replicas.map(({ host }) => ask(clock, host)) : []
-  return [...everywhere, ...engines, ...clocks, ...own, ...asked, ...copies, ...mounts, ...keys]
+  return [...everywhere, ...engines, ...former, ...clocks, ...own, ...asked, ...copies, ...mounts, ...keys]
 }
 
 /** Members or nodes that left the playbook are to go. */
@@ -296,7 +298,7 @@ function membership(wanted: Wanted, intent: Changes, facts: Facts): readonly Fin
         'RB0893',
         path,
         `the registry does not say who its members are, and ${elsewhere.map(one => `${one.id} on ${one.host}`).join(', ')} may be among them`,
-        'bring it back with a playbook that names all of them, then let them go',
+        '`runbook apply FILE` first starts every replica that is stopped, then plans again; if all run, `runbook status FILE` says why the registry does not answer',
       ),
     )
   const untold = census.database === 'told' ? [] : untoldHosts(wanted, facts)
@@ -306,7 +308,7 @@ function membership(wanted: Wanted, intent: Changes, facts: Facts): readonly Fin
         'RB0893',
         path,
         `the registry does not say who its members are, and any of them may be on ${untold.join(', ')}, where the engine is off`,
-        "apply once without --prune and 'absent', which starts the engines; then let members go",
+        '`runbook apply FILE` first starts the engines, then plans again',
       ),
     )
   // Their new ports are set first, since all that follows asks there; members come and go when the upgrade has ended.
@@ -402,7 +404,20 @@ function disallowed(wanted: Wanted, intent: Changes, facts: Facts): readonly Fin
         'RB0885',
         ['dtr'],
         `${step.id} (${operation}) is not allowed while the registry is ${describeVerdict(verdict)}`,
-        recipes[verdict],
+        adviseOnVerdict(verdict, intent),
       )
     })
+}
+
+/** Stopped replicas come first: they are the usual reason for the verdict, and a start needs no decision. */
+function adviseOnVerdict(verdict: Verdict, { census, unasked }: Changes): string {
+  const stopped = census.carried.filter(one => one.containers > 0 && !one.running && !one.half)
+  if (stopped.length > 0 && ['lost', 'unknown', 'unwell'].includes(verdict))
+    return `containers are stopped on ${stopped.map(({ host }) => host).join(', ')}: \`runbook apply FILE\` first starts them, then plans again`
+  const unwell = census.members.find(
+    one => one.state !== 'healthy' && unasked.some(({ id }) => id === one.id),
+  )
+  return unwell
+    ? `member ${unwell.id} is not healthy and has left the playbook: name it under 'absent: {replicas: ["${unwell.id}"]}' or use --prune`
+    : recipes[verdict]
 }

@@ -17,6 +17,13 @@ export const kinds: readonly KindPage[] = [
     care: 'Interrupts nobody; its data is used as it is.',
   },
   {
+    kind: 'dtr.awake',
+    title: 'Wait for replicas that were started',
+    when: 'So many replicas were stopped that the registry did not work.',
+    does: 'Waits until the database has its majority and every replica that was found has reported to it.',
+    care: 'Changes nothing.',
+  },
+  {
     kind: 'dtr.login',
     title: "Point the registry's logins at a healthy manager",
     when: 'The database works, but logins fail: DTR checks them with the one UCP address that it was last given, and that manager is away.',

@@ -1,5 +1,6 @@
 import { answerTo, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
+import { findReplicas } from '../recover/sleeping.ts'
 import { mayHaveRegistry } from '../ucp/atOdds.ts'
 import { nodesSeen } from '../ucp/leavers.ts'
 import type { Changes } from './changes.ts'
@@ -17,6 +18,8 @@ export function onOtherNodes(
   facts: Facts,
 ): readonly Finding[] {
   if (census.database !== 'silent' || census.carried.length > 0) return []
+  // Its replicas may be on the disks of stopped engines, which RB1101 is about.
+  if (findReplicas(topology, facts).length > 0) return []
   const others = nodesSeen(ucp, facts).filter(({ hostname }) => topology.hosts[hostname] === undefined)
   if (others.length === 0 || !mayHaveRegistry(ucp, facts)) return []
   return [
@@ -24,7 +27,7 @@ export function onOtherNodes(
       'RB0888',
       ['dtr', 'replicas'],
       `a registry may run on ${others.map(({ hostname }) => hostname).join(', ')}, which the playbook does not name: an empty one would be installed`,
-      'put its hosts and replicas back, with the new ones beside them: those join through them, and then they can go; if there is none any more: docker network rm dtr-ol on a manager, or accept RB0888',
+      "put one of its hosts and that host's replica back in place of a new one: the others join through it, and a second apply can replace it; if no registry is left: docker network rm dtr-ol on a manager",
     ),
   ]
 }

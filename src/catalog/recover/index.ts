@@ -4,6 +4,7 @@ import { lockedManagers, lockedSwarm } from './lockedManagers.ts'
 import { loginLoss } from './loginLoss.ts'
 import { majorityLoss } from './majorityLoss.ts'
 import { managerLoss, swarmManagerLoss } from './managerLoss.ts'
+import { powerCut } from './powerCut.ts'
 import { quorumLoss, swarmQuorumLoss } from './quorumLoss.ts'
 import { isInstalled, memberLoss, openStorageLoss, withoutNewMembers } from './openRegistry.ts'
 import type { Recipe, Scene } from './recipe.ts'
@@ -16,6 +17,7 @@ import { managers, registry, withoutNewcomers } from './verdicts.ts'
 
 /** Every recipe there is, the smallest loss first. */
 export const recipes: readonly Recipe[] = [
+  powerCut,
   balancerLoss,
   lockedManagers,
   lockedSwarm,

@@ -14,6 +14,8 @@ const LEFT_ALONE = [
   ...['RB0851', 'RB0855', 'RB0858', 'RB0880', 'RB0881', 'RB0882', 'RB0883', 'RB0886', 'RB0887', 'RB0889'],
   // A node that is locked, in error or on its way back stays as it is, and must not keep a registry from being repaired.
   ...['RB0810', 'RB0811', 'RB0812'],
+  // Recipes judge stopped engines themselves (RB0863), and some must leave them off.
+  ...['RB1101', 'RB1102'],
   // Who has long shared the storage goes on so; a host without a marker there is still refused by the step that writes one.
   ...['RB0826', 'RB0829', 'RB0872', 'RB0879', 'RB0898', 'RB0899'],
 ]

@@ -14,6 +14,7 @@ export interface Scene {
 
 /** The ids under which recipes are asked for; drills and reports use the same. */
 export type RecipeName =
+  | 'power-cut'
   | 'lb-loss'
   | 'dtr-replica-loss'
   | 'dtr-node-loss'

@@ -3,7 +3,7 @@ import { products } from '../../catalog/index.ts'
 import { quote } from '../../plan/quote.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { PlanReport } from '../../views/text.ts'
-import { planAndRun, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
+import { planAndRun, type PlanRequest, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
 import { flagsOf } from '../../workflow/reach/choose.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { tolerating } from '../../workflow/reach/mayFail.ts'
@@ -13,6 +13,7 @@ import { consent, requireWord } from '../../workflow/terminal/consent.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import { rememberValues } from '../../workflow/terminal/givenValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
+import { wakeThenRun } from '../../workflow/wakeThenRun.ts'
 import { said } from '../said.ts'
 
 export interface ApplyArgs extends RunArgs {
@@ -57,28 +58,27 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
   const paint = args.output === 'json' ? io.errPaint : io.outPaint
   const isReplanned = (now: SavedPlan): boolean =>
     saved !== undefined && args.replan === true && saved.digest !== now.digest
-  const { code } = await planAndRun(
-    {
-      playbook: good,
-      of: products,
-      ...(pins && { pins }),
-      maySilent: [...(good.topology.absent?.nodes ?? []), ...good.without],
-      ...(args.brief !== undefined && { brief: args.brief }),
-      compare(now, show) {
-        if (saved === undefined) return
-        if (isReplanned(now)) show(whatMoved(saved, now, paint))
-        else requireSamePlan(saved, now)
-      },
-      agree(report, now) {
-        requireApprovals(args, playbook, now, io)
-        if (isReplanned(now)) return agreeTo(report, io)
-        return args.yes ? undefined : consent(report, io)
-      },
+  const maySilent = [...(good.topology.absent?.nodes ?? []), ...good.without]
+  const request: PlanRequest = {
+    playbook: good,
+    of: products,
+    ...(pins && { pins }),
+    maySilent,
+    ...(args.brief !== undefined && { brief: args.brief }),
+    compare(now, show) {
+      if (saved === undefined) return
+      if (isReplanned(now)) show(whatMoved(saved, now, paint))
+      else requireSamePlan(saved, now)
     },
-    args,
-    io,
-  )
-  return code
+    agree(report, now) {
+      requireApprovals(args, playbook, now, io)
+      if (isReplanned(now)) return agreeTo(report, io)
+      return args.yes ? undefined : consent(report, io)
+    },
+  }
+  // A saved plan, or a chosen part, is run as it is or refused.
+  if (saved !== undefined || only !== undefined) return (await planAndRun(request, args, io)).code
+  return wakeThenRun(request, args, io)
 }
 
 /** The saved plan was agreed to, this one was not: somebody has to say yes to it, whatever flags say. */

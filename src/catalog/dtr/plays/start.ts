@@ -13,6 +13,12 @@ export function start(
   /** Of several that are started together, the last one answers for all: before a majority runs none of them is well. */
   together: readonly ReplicaSpec[] = [replica],
 ): Step {
+  const step = startContainers(replica, needs)
+  return together.length === 0 ? step : { ...step, goal: together.flatMap(one => replicaGoal(making, one)) }
+}
+
+/** Starts the containers of a replica, without waiting for its health. */
+export function startContainers(replica: Pick<ReplicaSpec, 'id' | 'host'>, needs: readonly StepId[]): Step {
   return {
     id: `dtr.start@${replica.host}`,
     kind: 'dtr.start',
@@ -25,10 +31,7 @@ export function start(
     run: [
       { exec: { argv: ['sh', '-c', startScript, 'runbook-dtr-start', replica.id] }, timeoutSeconds: 300 },
     ],
-    goal:
-      together.length === 0
-        ? [{ ...askReplica(replica), is: { [replica.id]: { running: true } } }]
-        : together.flatMap(one => replicaGoal(making, one)),
+    goal: [{ ...askReplica(replica), is: { [replica.id]: { running: true } } }],
     withinSeconds: 600,
     risk: 'none',
     inDoubt: 'repeat',

@@ -1,0 +1,151 @@
+import { factKey } from '../../plan/fact.ts'
+import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
+import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
+import { askAsleep, findSleepers } from '../docker/asleep.ts'
+import { present } from '../docker/converge.ts'
+import { swarmSays } from '../docker/preflight.ts'
+import { askSwarm } from '../docker/swarmFacts.ts'
+import { asks as registryAsks } from '../dtr/findings.ts'
+import { startContainers } from '../dtr/plays/start.ts'
+import { askCluster, askPing, wantedOf } from '../dtr/questions.ts'
+import { plain } from '../os/steps.ts'
+import type { Play } from '../product.ts'
+import { swarmIn } from '../swarm/swarmIn.ts'
+import { isHealthy } from '../ucp/cluster.ts'
+import { asApplyDoes } from './named.ts'
+import { remaining } from './narrow.ts'
+import type { Recipe, Scene } from './recipe.ts'
+import { findNeededSleepers, findReplicas } from './sleeping.ts'
+import { under } from './under.ts'
+import { engineIsDown, notThis, registry } from './verdicts.ts'
+
+const WAIT_SECONDS = 600
+
+/** Starts the engines and waits for the managers. Nothing is installed or joined. */
+function startEngines(lost: readonly HostName[]): Play {
+  return ({ topology: whole, facts, after }) => {
+    const topology = remaining(whole, lost)
+    const sleepers = findNeededSleepers(topology, facts)
+    const isOff = (host: HostName): boolean => engineIsDown({ topology, facts, lost }, host) === true
+    // A start step asks what its engine keeps on disk, so it is planned until that is known.
+    const isNeeded = (host: HostName): boolean =>
+      sleepers.some(one => one.host === host) || (isOff(host) && !facts.has(factKey(askAsleep(host))))
+    const hosts = [...new Set([...topology.docker.hosts, ...sleepers.map(({ host }) => host)])]
+    const starts = present({
+      topology: { ...topology, docker: { ...topology.docker, hosts } },
+      facts,
+      after,
+    }).filter(step => step.kind === 'docker.start' && isNeeded(step.host))
+    const managers = sleepers.filter(
+      ({ host, manager, readable }) => manager || (!readable && swarmIn(topology)?.managers.includes(host)),
+    )
+    const { ucp } = topology
+    const goal = managers.flatMap(({ host, containers }): readonly Check[] => [
+      { ...askSwarm(host), is: { state: 'active', quorum: true } },
+      ...(ucp && 'ucp-controller' in containers ? [isHealthy(ucp, host)] : []),
+    ])
+    const [first] = managers
+    if (!first || !canElectLeader(whole, lost)) return starts
+    const needs = starts.map(({ id }) => id)
+    return [...starts, waitStep('docker.awake', first.host, 'the managers work again', goal, needs)]
+  }
+}
+
+/** Starts every complete replica that is found, also one that left the playbook: the majority may need it. */
+function startReplicas(lost: readonly HostName[]): Play {
+  return ({ topology: whole, facts, after }) => {
+    const wanted = wantedOf(remaining(whole, lost))
+    if (!wanted || !canElectLeader(whole, lost)) return []
+    const found = findReplicas(wanted.topology, facts).filter(one => one.complete)
+    const starts = found.filter(one => !one.running).map(one => startContainers(one, after))
+    const planned = found.flatMap(({ id, host, httpsPort }): readonly ReplicaSpec[] => {
+      const replica = wanted.dtr.replicas.find(one => one.id === id && one.host === host)
+      return replica ? [{ ...replica, httpsPort: httpsPort ?? replica.httpsPort }] : []
+    })
+    const [first] = planned
+    if (!first) return starts
+    const members = Object.fromEntries(found.map(({ id }) => [id, { fresh: true, present: true }]))
+    // The member list needs a login, which a manager that stays away may be the one to check.
+    const woken = findNeededSleepers(wanted.topology, facts)
+    const willManage = (host: HostName): boolean =>
+      swarmSays(facts, host, 'manager') === true || woken.some(one => one.host === host && one.manager)
+    const mayLackLogin =
+      !(whole.ucp?.managers ?? []).every(willManage) ||
+      findSleepers(whole, facts).some(one => one.manager && !willManage(one.host))
+    const goal: readonly Check[] = [
+      ...planned.map(one => ({ ...askPing(one), is: { database: true } })),
+      ...(mayLackLogin ? [] : [{ ...askCluster(wanted, first), is: { members } }]),
+    ]
+    const needs = [...after, ...starts.map(({ id }) => id)]
+    return [...starts, waitStep('dtr.awake', first.host, 'the replicas see each other again', goal, needs)]
+  }
+}
+
+/** False if the hosts that stay away are a majority of the managers: waiting would be in vain. */
+function canElectLeader(topology: Topology, lost: readonly HostName[]): boolean {
+  const managers = swarmIn(topology)?.managers ?? []
+  return managers.filter(host => !lost.includes(host)).length > managers.length / 2
+}
+
+function waitStep(
+  kind: 'docker.awake' | 'dtr.awake',
+  host: HostName,
+  what: string,
+  goal: readonly Check[],
+  needs: readonly StepId[],
+): Step {
+  return {
+    ...plain,
+    id: `${kind}@${host}`,
+    kind,
+    title: `Wait until ${what}`,
+    section: kind === 'dtr.awake' ? 'Registry' : 'Docker Engine',
+    host,
+    needs,
+    run: [{ await: goal, withinSeconds: WAIT_SECONDS }],
+    goal,
+    withinSeconds: 30,
+    takes: { p50Seconds: 30, p90Seconds: 180 },
+  }
+}
+
+/** True if DTR does not serve, and its stopped replicas may be enough to bring it back. */
+function hasStoppedRegistry(scene: Scene): boolean {
+  const verdict = registry(scene)?.diagnosis.verdict
+  const found = findReplicas(scene.topology, scene.facts).filter(one => one.complete)
+  if (found.every(one => one.running)) return false
+  const isMajority = found.length > (scene.topology.dtr?.replicas.length ?? 0) / 2
+  return verdict === 'unwell' || verdict === 'unknown' || (verdict === 'lost' && isMajority)
+}
+
+/** Engines or containers did not come back after their hosts did. Nothing is lost. */
+export const powerCut: Recipe = {
+  name: 'power-cut',
+  title: 'Engines or replicas have not come back, as after a power cut',
+  when: 'Hosts answer, but so many engines or replicas are stopped that the swarm or the registry does not work.',
+  ladder: [
+    'start every engine that belongs to the swarm, and wait for the managers',
+    'start every replica that is found, also one that has left the playbook, and wait until they see each other',
+    'nothing is installed, joined or removed: `runbook apply` does this first by itself, then plans the rest',
+  ],
+  source: 'docker/docs engine/swarm/admin_guide.md, ee/dtr/admin/disaster-recovery/repair-a-cluster.md',
+  includes: ['dtr-login-loss', 'dtr-replica-loss', 'dtr-node-loss', 'ucp-manager-loss', 'swarm-manager-loss'],
+  applies: scene =>
+    findNeededSleepers(scene.topology, scene.facts).length > 0 || hasStoppedRegistry(scene)
+      ? []
+      : [notThis('power-cut', 'no stopped engine or replica keeps the cluster from working')],
+  products: lost =>
+    under(
+      [
+        ...asApplyDoes({ os: [], docker: [], ucp: [], swarm: [] }, lost).map(part => ({
+          ...part,
+          // A start changes no membership, and the rules of the products cannot judge a cluster that is off.
+          ...(part.of !== 'os' && { findings: () => [], quorums: () => [] }),
+          ...(part.of === 'docker' && { play: startEngines(lost) }),
+        })),
+        { of: 'dtr', play: startReplicas(lost), asks: topology => registryAsks(remaining(topology, lost)) },
+      ],
+      powerCut.applies,
+      lost,
+    ),
+}

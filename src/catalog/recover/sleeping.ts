@@ -1,0 +1,142 @@
+import { answerTo, type Facts } from '../../plan/fact.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { findSleepers, type Sleeper } from '../docker/asleep.ts'
+import { askEngine, leading, swarmSays } from '../docker/preflight.ts'
+import { neededIn } from '../dtr/containers.ts'
+import { membersOf } from '../dtr/members.ts'
+import { wantedOf } from '../dtr/questions.ts'
+import { swarmIn } from '../swarm/swarmIn.ts'
+import { nodesSeen } from '../ucp/leavers.ts'
+
+/** A replica of DTR whose containers are on a host, whether the playbook names it or not. */
+export interface FoundReplica {
+  readonly id: string
+  readonly host: HostName
+  readonly version: string
+  readonly httpsPort?: number
+  readonly running: boolean
+  /** True if it has all of its containers. */
+  readonly complete: boolean
+}
+
+/**
+ * Hosts whose stopped engines keep the swarm or DTR from listing its members. Empty if both can: a plan then knows what it starts.
+ * Hosts that a working swarm has struck off are left out, since they must not return by themselves.
+ */
+export function findNeededSleepers(topology: Topology, facts: Facts): readonly Sleeper[] {
+  const spec = swarmIn(topology)
+  // A manager that has left the playbook stays off: with another old one it could form a majority of its own.
+  const sleepers = findSleepers(topology, facts).filter(
+    one => topology.docker.hosts.includes(one.host) || (!one.manager && findReplicasOn(one).length > 0),
+  )
+  if (!spec || sleepers.length === 0) return []
+  if (leading(spec.managers, facts).length === 0)
+    return sleepers.some(one => one.manager || !one.readable) ? sleepers : []
+  const wanted = wantedOf(topology)
+  const database = wanted && membersOf(wanted, facts).database
+  const nodes = nodesSeen(spec, facts).map(node => node.hostname)
+  const listed = sleepers.filter(({ host }) => nodes.includes(host))
+  const mayHoldReplica = listed.some(one => !one.readable || findReplicasOn(one).length > 0)
+  return database !== undefined && database !== 'told' && mayHoldReplica ? listed : []
+}
+
+/** Every replica on the hosts that answer: as running engines list them, and as stopped ones have them on disk. */
+export function findReplicas(topology: Topology, facts: Facts): readonly FoundReplica[] {
+  const wanted = wantedOf(topology)
+  if (!wanted) return []
+  const awake = membersOf(wanted, facts)
+    .carried.filter(one => one.containers > 0)
+    .map(one => ({ ...one, complete: one.half !== true }))
+  return [...awake, ...findNeededSleepers(topology, facts).flatMap(findReplicasOn)]
+}
+
+function findReplicasOn({ host, containers }: Sleeper): readonly FoundReplica[] {
+  const ids = new Set(
+    Object.keys(containers).flatMap(name => /^dtr-.*-([0-9a-f]{12})$/.exec(name)?.[1] ?? []),
+  )
+  return [...ids].map(id => {
+    const front = containers[`dtr-nginx-${id}`] ?? { version: '' }
+    const complete = neededIn(front.version).every(name => `dtr-${name}-${id}` in containers)
+    return { ...front, id, host, running: false, complete }
+  })
+}
+
+/** Says that a plan cannot see the cluster, and refuses it unless the disks show the very cluster of the playbook. */
+export function findSleepingCluster(topology: Topology, facts: Facts): readonly Finding[] {
+  const sleepers = findNeededSleepers(topology, facts)
+  if (sleepers.length === 0) return []
+  const [difference] = [...compareNodes(topology, facts, sleepers), ...compareReplicas(topology, facts)]
+  const off = `Docker Engine is off on ${sleepers.map(({ host }) => host).join(', ')}, so the cluster cannot list its members`
+  const help =
+    '`runbook apply FILE` first starts what is there, then plans again; `runbook recover power-cut FILE` does only the first'
+  return [
+    difference === undefined
+      ? { code: 'RB1102', severity: 'warning', path: ['docker'], message: off, help }
+      : { code: 'RB1101', severity: 'error', path: ['docker'], message: `${off}, and ${difference}`, help },
+  ]
+}
+
+function compareNodes(topology: Topology, facts: Facts, sleepers: readonly Sleeper[]): readonly string[] {
+  const { managers = [], workers = [] } = swarmIn(topology) ?? {}
+  const { ucp, prune, absent } = topology
+  const describe = (host: HostName): string | undefined => {
+    const engine = answerTo(askEngine(topology, host), facts)
+    const sleeper = sleepers.find(one => one.host === host)
+    if (engine === undefined) return undefined
+    if (!sleeper) {
+      const isOutside = engine?.running !== true || swarmSays(facts, host, 'state') === 'inactive'
+      return isOutside ? `${host} would have to join` : undefined
+    }
+    if (!sleeper.readable) return `the engine's data folder on ${host} cannot be read`
+    if (sleeper.manager !== managers.includes(host)) return `${host} has another role than in the playbook`
+    if (engine?.asWanted === false) return `${host} has Docker Engine ${engine.version}`
+    const version = sleeper.containers['ucp-controller']?.version
+    return ucp && sleeper.manager && version !== ucp.version
+      ? `${host} has ${version === undefined ? 'no UCP' : `UCP ${version}`}`
+      : undefined
+  }
+  const removals = prune === true || absent !== undefined ? ['members are to be removed'] : []
+  return [...[...managers, ...workers].flatMap(host => describe(host) ?? []), ...removals]
+}
+
+function compareReplicas(topology: Topology, facts: Facts): readonly string[] {
+  const { dtr } = topology
+  if (!dtr) return []
+  const found = findReplicas(topology, facts)
+  const others = found.flatMap(({ id, host, version, httpsPort, complete }) => {
+    const planned = dtr.replicas.find(one => one.id === id && one.host === host)
+    if (!planned) return [`${host} has replica ${id}, which the playbook does not name`]
+    if (!complete) return [`${host} has only a part of replica ${id}`]
+    if (version !== dtr.version) return [`${host} has DTR ${version}`]
+    return (httpsPort ?? planned.httpsPort) === planned.httpsPort
+      ? []
+      : [`the replica on ${host} has port ${httpsPort}`]
+  })
+  const missing = dtr.replicas.filter(
+    ({ id, host }) =>
+      answerTo(askEngine(topology, host), facts) !== undefined && !found.some(one => one.id === id),
+  )
+  return [...others, ...missing.map(({ id, host }) => `${host} does not have replica ${id}`)]
+}
+
+const fix =
+  '`runbook apply FILE` starts the engines and replicas that are there, reads the hosts again, and shows a second plan for the rest. With saved plans, run `runbook recover power-cut FILE` first, then make the plan.'
+
+export const sleepingPages: readonly RulePage[] = [
+  {
+    code: 'RB1101',
+    title: 'Engines are off, and their disks differ from the playbook',
+    severity: 'error',
+    why: 'While the engines are off, neither the swarm nor DTR lists its members, so the rules that protect them have nothing to judge. A plan made now could install a second cluster or registry beside the stopped one.',
+    fix,
+  },
+  {
+    code: 'RB1102',
+    title: 'Engines are off, so the plan cannot see the cluster',
+    severity: 'warning',
+    why: 'The disks show the nodes, replicas and versions of the playbook, so starting the engines should bring everything back. Settings cannot be compared until then.',
+    fix,
+  },
+]

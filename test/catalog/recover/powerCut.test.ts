@@ -1,0 +1,91 @@
+import { beforeAll, describe, expect, it } from 'vitest'
+import { asleep } from '../../../src/catalog/docker/asleep.ts'
+import { twinDtr } from '../../../src/catalog/dtr/state.ts'
+import { products } from '../../../src/catalog/index.ts'
+import { bareEstate, osOf } from '../../../src/catalog/os/bareHost.ts'
+import { powerCut } from '../../../src/catalog/recover/powerCut.ts'
+import type { Topology } from '../../../src/playbook/topology.ts'
+import type { Estate } from '../../../src/twin/estate.ts'
+import { play } from '../../../src/twin/play.ts'
+import { type Built, built, errors } from './onTwin.ts'
+
+let cluster: Built
+beforeAll(async () => {
+  cluster = await built('dtr-ha')
+})
+
+function stopEngines(from: Estate): Estate {
+  const estate = structuredClone(from)
+  for (const host of Object.keys(estate.hosts))
+    Object.assign(osOf(estate, host).services['docker'] ?? {}, { active: false })
+  return estate
+}
+
+function change(more: (topology: Required<Pick<Topology, 'ucp' | 'dtr'>>) => Partial<Topology>): Topology {
+  const { topology } = cluster
+  const { ucp = expect.fail(), dtr = expect.fail() } = topology
+  return { ...topology, ...more({ ucp, dtr }) }
+}
+
+const changes: readonly (readonly [string, Parameters<typeof change>[0]])[] = [
+  [
+    'd1 has replica',
+    ({ dtr }) => ({
+      dtr: {
+        ...dtr,
+        replicas: dtr.replicas.map(one =>
+          one.host === 'd1' ? { ...one, host: 'w1', id: 'a'.repeat(12) } : one,
+        ),
+      },
+    }),
+  ],
+  ['d1 has DTR 2.7.6', ({ dtr }) => ({ dtr: { ...dtr, version: '2.7.8' } })],
+  ['m1 has UCP 3.2.6', ({ ucp }) => ({ ucp: { ...ucp, version: '3.2.7' } })],
+  ['w1 has another role', ({ ucp }) => ({ ucp: { ...ucp, managers: ['w1', 'm2', 'm3'], workers: ['w2'] } })],
+  ['members are to be removed', () => ({ prune: true })],
+]
+
+describe('every engine is off', () => {
+  it('allows the plan of the playbook that the disks show, with a warning', async () => {
+    const seen = await cluster.look(stopEngines(cluster.stage.estate), products)
+    expect(errors(seen)).toEqual([])
+    expect(seen.findings.map(({ code }) => code)).toContain('RB1102')
+  })
+
+  it.each(changes)(
+    'refuses a plan where %s, and the recipe starts what is there',
+    async (difference, more) => {
+      const estate = stopEngines(cluster.stage.estate)
+      const topology = change(more)
+      const refused = await cluster.look(estate, products, [], topology)
+      expect(errors(refused).join('\n')).toMatch(new RegExp(`RB1101 .*, and ${difference}`))
+      const waking = await cluster.look(estate, powerCut.products([]), [], topology)
+      expect(errors(waking)).toEqual([])
+      const { run, estate: after } = await play(waking.plan, { ...cluster.stage, estate }, {})
+      expect(run.outcome).toBe('done')
+      expect(twinDtr(after)).toEqual(twinDtr(estate))
+      expect(errors(await cluster.look(after, products))).toEqual([])
+    },
+  )
+
+  it('says nothing of engines that never were in a swarm', async () => {
+    const estate = bareEstate(cluster.topology)
+    const { plan } = await cluster.look(estate, products)
+    const steps = plan.steps.slice(0, plan.steps.findLastIndex(({ kind }) => kind === 'docker.install') + 1)
+    const installed = await play({ ...plan, steps }, { ...cluster.stage, estate }, {})
+    const seen = await cluster.look(stopEngines(installed.estate), products)
+    expect(seen.findings.filter(({ code }) => code.startsWith('RB110'))).toEqual([])
+  })
+})
+
+it('takes a data folder that was not read to its end for one that may hold anything', () => {
+  const read = (stdout: string) => asleep.parse({ code: 0, stdout, stderr: '' }, undefined)
+  expect(read('member\ncontainer dtr-nginx-0123456789ab mirror:5000/dtr-nginx:2.7.6 4443\nend\n')).toEqual({
+    readable: true,
+    member: true,
+    manager: false,
+    containers: { 'dtr-nginx-0123456789ab': { version: '2.7.6', httpsPort: 4443 } },
+  })
+  expect(read('member\n')).toMatchObject({ readable: false })
+  expect(read('unreadable\nend\n')).toMatchObject({ readable: false })
+})

@@ -1,0 +1,39 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { engineIsUp } from '../../src/catalog/docker/estate.ts'
+import { twinDtr } from '../../src/catalog/dtr/state.ts'
+import { osOf } from '../../src/catalog/os/bareHost.ts'
+import { apply } from '../../src/cli/verbs/apply.ts'
+import { status } from '../../src/cli/verbs/status.ts'
+import { type Standing, standing } from './standing.ts'
+
+let cluster: Standing
+beforeAll(async () => {
+  cluster = await standing('dtr-ha')
+})
+afterAll(() => cluster.close())
+
+it('starts a stopped cluster first, then applies a playbook that has changed since', async () => {
+  const { estate, folder } = cluster
+  for (const host of Object.keys(estate.hosts))
+    Object.assign(osOf(estate, host).services['docker'] ?? {}, { active: false })
+  const tags = structuredClone(twinDtr(estate)?.tags)
+  const text = readFileSync(join(folder, 'dtr-ha.yml'), 'utf8')
+  writeFileSync(join(folder, 'changed.yml'), text.replace('- host: d1', '- host: w1'))
+  const file = 'changed.yml'
+  const args = { file, prune: true, yes: true, output: 'plain', parallel: 8, runsDir: 'runs' } as const
+
+  const advice = await cluster.run(io => status({ file, json: false }, io))
+  expect(advice.err.match(/^next: .*/gm)).toEqual(['next: runbook apply changed.yml'])
+
+  const shown = await cluster.run(io => apply({ ...args, dryRun: true }, io))
+  expect(shown.out).toContain('Start Docker Engine on m1')
+  expect(shown.out).not.toMatch(/Install|Join/)
+  expect(engineIsUp(estate, 'm1')).toBe(false)
+
+  const applied = await cluster.run(io => apply({ ...args, dryRun: false }, io))
+  expect(applied.code, applied.out.slice(-1500)).toBe(0)
+  expect(Object.values(twinDtr(estate)?.members ?? {}).map(({ host }) => host)).toEqual(['d2', 'd3', 'w1'])
+  expect(twinDtr(estate)?.tags).toEqual(tags)
+})
