@@ -228,8 +228,9 @@ export const verbTable: readonly VerbEntry[] = [
       scenario: { describe: 'The recipe, as dtr-majority-loss; or the playbook, to see them' },
       file: { describe: 'The playbook' },
     },
-    flags: ['dry-run', 'without', 'out', 'plan', 'approvals-from', 'yes', ...running, 'set'],
+    flags: ['dry-run', 'without', 'out', 'plan', 'approvals-from', 'yes', 'yes-name', ...running, 'set'],
     instead: {
+      'yes-name': { describe: 'The name of the cluster: a yes also to steps that nothing undoes' },
       without: {
         describe: 'These hosts or sites are gone (d3,w1): neither asked nor changed, and let go of',
       },

@@ -29,6 +29,13 @@ export interface StatusReport {
   readonly recipes?: readonly string[]
   /** Drills of this playbook that were not carried out for real within their cadence. */
   readonly overdue?: readonly OverdueDrill[]
+  /** The run that holds the hosts. `interrupted`: its process is gone, and it has not ended. */
+  readonly run?: {
+    readonly id: string
+    readonly interrupted: boolean
+    readonly by: string
+    readonly since: string
+  }
   /** What to type, most urgent first; empty when nothing is to be done. */
   readonly next: readonly string[]
 }
@@ -70,6 +77,7 @@ export function statusText(given: StatusReport, paint: Paint = noPaint): string 
   const state = overall(report)
   return [
     `${paint.bold(report.name)}: ${stateColour(state, paint)(state)}`,
+    ...runLines(report, paint),
     ...Object.entries(report.unreachable).flatMap(([host, reason], i) => [
       ...(i === 0 ? ['', paint.bold('Could not be asked')] : []),
       ...wrap(`  ${ofHost(host, reason)}`, paint.columns, '    '),
@@ -102,6 +110,14 @@ export function statusLine(given: StatusReport): string {
 /** The same as one canonical JSON document and a newline. */
 export function statusDocument(report: StatusReport): string {
   return `${visibleJson(canonical({ format: 'runbook.status/1', state: overall(report), ...report }))}\n`
+}
+
+function runLines({ run }: StatusReport, paint: Paint): readonly string[] {
+  if (run === undefined) return []
+  const text = run.interrupted
+    ? `Run ${run.id} (${run.by}, ${run.since}) broke off and still holds the hosts. Resume it, or give it up with \`runbook abandon ${run.id}\`.`
+    : `Run ${run.id} (${run.by}, ${run.since}) is at work, so what follows may be its doing.`
+  return ['', ...wrap(text, paint.columns, '')]
 }
 
 function stateColour(state: Overall | ProductHealth['state'], paint: Paint): (text: string) => string {

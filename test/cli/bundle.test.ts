@@ -117,7 +117,7 @@ it('puts into its bucket what is not there yet, and refuses by name what comes d
   expect([...objects.keys()].sort()).toEqual(
     ['bundle.json', 'dtr_images_2.7.6.tar.gz', 'ucp.tar.gz'].map(name => `site/${name}`),
   )
-  expect(err).toContain('next: copy bundle/bundle.json beside the playbook')
+  expect(err).toContain('copy bundle/bundle.json beside the playbook')
   expect(await bundling('far.yml')).toBe(0)
   expect(err).not.toContain('putting')
 

@@ -42,7 +42,7 @@ it('ends with 10 where the playbook needs mending, and says where', async () => 
   const said = await run({ file: 'v1.3-migration.yaml' })
   expect(said.code).toBe(10)
   expect(said.err).toMatch(
-    /error\[RB0127\][^]*made\.yml:\d+[^]*docs: [^\n]*\n\n\d errors?[^\n]*\nnext: mend made\.yml, then runbook validate made\.yml\n$/,
+    /error\[RB0127\][^]*made\.yml:\d+[^]*docs: [^\n]*\n\n\d errors?[^\n]*\nmend made\.yml first\nnext: runbook validate made\.yml\n$/,
   )
 })
 

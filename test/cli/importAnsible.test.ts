@@ -93,7 +93,7 @@ it('translates a playbook with its roles, templates and inventory, and says what
     /^site\.yml:\d+: Migrate: not carried over: 'check' is what an earlier task found/m,
   )
   expect(said.out).toMatch(/^\d+ values and tasks: \d+ carried over/m)
-  expect(said.err).toMatch(/next: mend runbook\.yml, then runbook validate runbook\.yml\n$/)
+  expect(said.err).toMatch(/mend runbook\.yml first\nnext: runbook validate runbook\.yml\n$/)
   const text = readFileSync(join(folder, 'site/runbook.yml'), 'utf8')
   await expect(text).toMatchFileSnapshot(join(packageRoot(), 'test/fixtures/ansible/site/runbook.yml'))
   const template = readFileSync(join(folder, 'site/templates/site.conf.liquid'), 'utf8')

@@ -115,6 +115,10 @@ it('asks for the name of the cluster before what nothing undoes, and repairs wha
   expect(shown.out).toContain('-> dtr-majority-loss')
   const repair: RecoverArgs = { ...args, scenario: 'dtr-majority-loss' }
   await expect(cluster.run(io => recover(repair, io), ['y'])).rejects.toMatchObject({ exit: 'unanswered' })
+  await expect(cluster.run(io => recover({ ...repair, yes: true }, io))).rejects.toMatchObject({
+    exit: 'unanswered',
+    help: 'say it beforehand: --yes-name dtr-ha',
+  })
   spoilt = /emergency-repair/
   const failed = await cluster.run(io => recover(repair, io), ['dtr-ha'])
   expect(failed.err).toContain('Nothing undoes 1 of these steps. Type dtr-ha to go on')

@@ -58,8 +58,8 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   const copied = store ? join(shown, BUNDLE_LIST) : shown
   io.err(
     own === undefined
-      ? `next: copy ${shown} beside the playbook, and write there: bundle: bundle\n`
-      : `next: copy ${copied} beside the playbook, then runbook plan ${quote(args.file)}\n`,
+      ? `copy ${shown} beside the playbook, and write there: bundle: bundle\n`
+      : `copy ${copied} beside the playbook\nnext: runbook plan ${quote(args.file)}\n`,
   )
   return exits.ok
 }

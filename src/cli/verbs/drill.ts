@@ -246,7 +246,7 @@ export function leftOf(
           `a recovery went on without ${off.join(', ')}: what was broken there stays off, since old members together may be a majority of the old group\n`,
         ]
       : []),
-    ...(next.length === 0 ? [] : [`next: ${next.join(', or ')}\n`]),
+    ...next.map(command => `next: ${command}\n`),
   ].join('')
 }
 

@@ -40,7 +40,7 @@ export function drillStatus(args: Place & { readonly drill?: string }, io: Io): 
     ...(isAborted || state.ended === 'done' ? [] : [`runbook drill resume ${at.id}`]),
     ...(mayBeOn ? [`runbook drill stop ${record.file}`] : []),
   ]
-  if (!isPretended && next.length > 0) io.err(`next: ${next.join(', or ')}\n`)
+  if (!isPretended) for (const command of next) io.err(`next: ${command}\n`)
   return state.faults.length > 0 || isStriking ? exits.unsteady : exits.ok
 }
 

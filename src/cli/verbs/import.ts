@@ -70,7 +70,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   const named = diagnostics.map(diagnostic => ({ ...diagnostic, file: out }))
   if (named.length > 0) io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
   const isOpen = hasErrors(found.diagnostics)
-  io.err(`next: ${isOpen ? `mend ${quote(out)}, then ` : ''}runbook validate ${quote(out)}\n`)
+  io.err(`${isOpen ? `mend ${quote(out)} first\n` : ''}next: runbook validate ${quote(out)}\n`)
   return isOpen ? exits.invalid : exits.ok
 }
 

@@ -87,7 +87,7 @@ async function copyImages(
       'mend that, or leave them behind with --except, then give the same command again: what was copied stays',
     )
   io.err(
-    `next: the same command again, as often as you like; then runbook migrate ${quote(args.file)} --to ${quote(args.to)} --cutover\n`,
+    `repeat this command as often as you like before the cutover\nnext: runbook migrate ${quote(args.file)} --to ${quote(args.to)} --cutover\n`,
   )
   return exits.ok
 }

@@ -11,10 +11,11 @@ import { readHosts, requireAllowed, requireReachable } from '../../workflow/reac
 import { requireApprovals } from '../../workflow/review/approvals.ts'
 import { readSaved } from '../../workflow/review/planFile.ts'
 import { requireSamePlan } from '../../workflow/review/stale.ts'
-import { consent } from '../../workflow/terminal/consent.ts'
+import { consent, countIrreversible, requireName } from '../../workflow/terminal/consent.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { rememberValues } from '../../workflow/terminal/givenValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
+import { said } from '../said.ts'
 import { restore } from './restore.ts'
 
 export interface RecoverArgs extends RunArgs {
@@ -24,6 +25,8 @@ export interface RecoverArgs extends RunArgs {
   /** Hosts and sites that are gone, separated by commas. */
   readonly without?: string
   readonly yes: boolean
+  /** The name of the cluster: a yes that also covers steps which nothing undoes. */
+  readonly yesName?: string
   /** Save the plan there. */
   readonly out?: string
   /** Only if the plan is still this saved one. */
@@ -65,7 +68,10 @@ async function fromBackup(recipe: Recipe, file: string, args: RecoverArgs, io: I
   await sessions.closeAll()
   requireReachable(seen)
   requireAllowed({ findings: seen.findings.filter(({ code }) => code !== 'RB0866') })
-  return await restore({ ...args, file, ...(args.yes && { yesName: playbook.topology.name }) }, io)
+  return await restore(
+    { ...args, file, ...(args.yes && args.yesName === undefined && { yesName: playbook.topology.name }) },
+    io,
+  )
 }
 
 /** Only reads. What cannot be asked is taken for lost here, since that is what its hosts would be given up for. */
@@ -105,7 +111,7 @@ async function list(file: string, without: string | undefined, io: Io): Promise<
 }
 
 async function follow(recipe: Recipe, file: string, args: RecoverArgs, io: Io): Promise<number> {
-  if (!args.dryRun && !args.yes && !io.interactive) {
+  if (!args.dryRun && !args.yes && args.yesName === undefined && !io.interactive) {
     throw new Quit(
       'usage',
       'nobody is there to say yes: stdin or stderr is no terminal, or CI is set',
@@ -133,11 +139,19 @@ async function follow(recipe: Recipe, file: string, args: RecoverArgs, io: Io): 
       },
       agree(report, now) {
         requireApprovals({ ...args, file }, file, now, io)
+        // A saved plan and a run that is resumed were both looked at before.
+        const isReviewed = saved !== undefined || args.continues !== undefined
+        if (args.yes && isReviewed) return undefined
+        const final = countIrreversible(report)
+        if (args.yesName !== undefined || (args.yes && final > 0))
+          return requireName(report, `Nothing undoes ${final} of these steps`, args, io)
         return args.yes ? undefined : consent(report, io)
       },
     },
     args,
     io,
   )
+  const rest = args.out === undefined ? said(args) : ` --plan ${quote(args.out)}`
+  if (args.dryRun && code === exits.ok) io.err(`next: runbook recover ${recipe.name} ${quote(file)}${rest}\n`)
   return code
 }

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path'
 import { products } from '../../catalog/index.ts'
 import { statusDocument, type StatusReport, statusText } from '../../views/status.ts'
 import { overdueDrills } from '../../drills/overdue.ts'
@@ -6,6 +7,8 @@ import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { readHosts } from '../../workflow/reach/readHosts.ts'
 import { withRestorable } from '../../workflow/reach/restorable.ts'
 import { adviseRestore } from '../../workflow/review/restoreAdvice.ts'
+import { addUnfinishedRun } from '../../workflow/review/unfinishedRun.ts'
+import { RUNS_DIR } from '../../workflow/terminal/options.ts'
 import { secondsOf } from '../../workflow/terminal/seconds.ts'
 import { onInterrupt } from '../../workflow/terminal/signals.ts'
 import { exitOfStatus, reportOf } from '../../workflow/review/statusReport.ts'
@@ -37,7 +40,8 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
       seen ??
       (await withRestorable(playbook, await survey(topology, digest, products, world, sessions), first, io))
     seen = undefined
-    return adviseRestore(await reportOf(topology, now, args.file, world, sessions, overdue), now.restorable)
+    const report = await reportOf(topology, now, args.file, world, sessions, overdue)
+    return addUnfinishedRun(adviseRestore(report, now.restorable), now, args.file, resolve(io.cwd, RUNS_DIR))
   }
   try {
     if (args.watch === true) {

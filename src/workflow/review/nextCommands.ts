@@ -7,6 +7,8 @@ export function nextCommands(report: Omit<StatusReport, 'next'>, file: string): 
   const gone = silent.length === 0 ? '' : ` --without ${silent.join(',')}`
   const commandOf = (name: string): string => `runbook recover ${name} ${file}${gone} --dry-run`
   const recipes = report.recipes ?? []
+  // Apply starts what is stopped before it plans anything else, and no other loss can be told until then.
+  if (recipes.includes('power-cut')) return [`runbook apply ${file}${gone}`]
   const recoveries = recipes.map(commandOf)
   const states = report.health.map(({ state }) => state)
   // With a majority lost apply is refused; with members lost it does what the recipe does; a balancer alone is a matter of apply.
@@ -33,6 +35,14 @@ function others(report: Omit<StatusReport, 'next'>, where: string): readonly str
   const refusing = report.findings.filter(one => one.severity === 'error').map(one => one.code)
   // A rule that refuses would refuse the plan too: first its page.
   if (refusing.length > 0) return [...new Set(refusing)].map(code => `runbook explain ${code}`)
-  if (report.drift.length > 0) return [`runbook plan ${where}`, `runbook apply ${where}`]
+  if (hasWorkForApply(report)) return [`runbook plan ${where}`, `runbook apply ${where}`]
   return []
+}
+
+/** False if all drift is on silent hosts or could not be seen for their silence: `apply --without` would do nothing, and be advised again. */
+function hasWorkForApply({ drift, unreachable }: Omit<StatusReport, 'next'>): boolean {
+  if (Object.keys(unreachable).length === 0) return drift.length > 0
+  return drift.some(
+    ({ step, will }) => will === 'run' && !((/@([^:]+)/.exec(step)?.[1] ?? '') in unreachable),
+  )
 }

@@ -11,6 +11,14 @@ export function movingSteps({ outlooks }: Pick<PlanReport, 'outlooks'>): number 
   return run + depend
 }
 
+/** Number of steps that would or may run and that nothing undoes. */
+export function countIrreversible({ plan, outlooks }: PlanReport): number {
+  const held = new Set(outlooks.filter(outlook => outlook.will === 'hold').map(outlook => outlook.step))
+  return plan.steps.filter(
+    step => !held.has(step.id) && step.risk === 'irreversible' && step.undo === undefined,
+  ).length
+}
+
 /** @throws Quit unless the person agrees; for what nothing undoes, a "y" typed out of habit is not enough */
 export async function consent(report: PlanReport, io: Io): Promise<void> {
   if (movingSteps(report) === 0) return
@@ -20,13 +28,10 @@ export async function consent(report: PlanReport, io: Io): Promise<void> {
       'nobody is there to agree to the plan; nothing was changed',
       'say it beforehand: --yes',
     )
-  const { plan, outlooks } = report
-  const held = new Set(outlooks.filter(outlook => outlook.will === 'hold').map(outlook => outlook.step))
-  const final = plan.steps.filter(
-    step => !held.has(step.id) && step.risk === 'irreversible' && step.undo === undefined,
-  )
-  if (final.length === 0) return requireWord('y', '\nGo on? [y/N] ', report, io)
-  const question = `\nNothing undoes ${final.length} of these steps. Type ${plan.name} to go on: `
+  const { plan } = report
+  const final = countIrreversible(report)
+  if (final === 0) return requireWord('y', '\nGo on? [y/N] ', report, io)
+  const question = `\nNothing undoes ${final} of these steps. Type ${plan.name} to go on: `
   return requireWord(plan.name, question, report, io)
 }
 

@@ -85,6 +85,18 @@ describe('reportOf', () => {
     expect(validate(JSON.parse(statusDocument(report))), JSON.stringify(validate.errors)).toBe(true)
   })
 
+  it('calls DTR degraded while its replicas are healthy and clients get nothing through the balancer', async () => {
+    const report = await after('three, the balancer is off')
+    expect(report.health[2]).toMatchObject({
+      state: 'degraded',
+      recipe: expect.stringContaining('a pull from https://dtr.example.com fails') as string,
+    })
+    expect(report.rows.filter(row => row.item.startsWith('client')).map(row => row.detail)).toEqual([
+      'dtr.example.com: fails, the connection is refused',
+      'dtr.example.com: fails, the connection is refused',
+    ])
+  })
+
   it.each([
     ['three, one stopped', 18, 'DTR', ['degraded'], 'remove-failed', ['dtr-replica-loss']],
     [
@@ -93,7 +105,7 @@ describe('reportOf', () => {
       'DTR',
       ['lost majority'],
       'emergency-repair',
-      [],
+      ['power-cut'],
     ],
     ['three, a ghost', 18, 'DTR', ['ghost'], 'remove-failed', ['dtr-replica-loss']],
     ['three, a stray', 18, 'DTR', ['healthy', 'stray', 'even'], 'destroy', ['site-rejoin']],
@@ -106,7 +118,14 @@ describe('reportOf', () => {
       ['dtr-node-loss'],
     ],
     ['three, a manager off', 18, 'UCP', ['degraded'], undefined, ['ucp-manager-loss']],
-    ['three, two managers off (swarm majority lost)', 20, 'Docker Engine', ['lost majority'], undefined, []],
+    [
+      'three, two managers off (swarm majority lost)',
+      20,
+      'Docker Engine',
+      ['lost majority'],
+      undefined,
+      ['power-cut'],
+    ],
     [
       'three, a manager cannot be reached',
       11,

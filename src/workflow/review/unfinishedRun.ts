@@ -1,0 +1,36 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { quote } from '../../plan/quote.ts'
+import { leaseState } from '../../run/leaseState.ts'
+import { clean } from '../../views/clean.ts'
+import type { StatusReport } from '../../views/status.ts'
+import type { Survey } from '../reach/survey.ts'
+import { isCommand, isGone } from '../runs/lock.ts'
+
+/**
+ * Names the run that holds the hosts. While it does, every other command that changes them is refused, so continuing it is the only advice;
+ * a run that is still at work needs none.
+ * @param runsDir where runs that were begun on this machine are kept
+ */
+export function addUnfinishedRun(
+  report: StatusReport,
+  { before }: Pick<Survey, 'before'>,
+  file: string,
+  runsDir: string,
+): StatusReport {
+  const lease = [...(before?.leases ?? [])]
+    .map(([host, seen]) => leaseState(host, seen))
+    .find(({ state }) => state === 'held' || state === 'interrupted')
+  if (!lease?.holder || isCommand(lease.holder.run)) return report
+  const { host, state, holder } = lease
+  const id = clean(holder.run)
+  const interrupted = state === 'interrupted' || isGone(holder)
+  const run = { id, interrupted, by: clean(`${holder.who}@${holder.from}`), since: clean(holder.since) }
+  if (!interrupted) return { ...report, run, next: [] }
+  const next = holder.drill
+    ? `runbook drill resume ${quote(id)}`
+    : existsSync(join(runsDir, id))
+      ? `runbook resume ${quote(id)}`
+      : `runbook resume --from-host ${host} ${quote(file)}`
+  return { ...report, run, next: [next] }
+}
