@@ -5,11 +5,12 @@ import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { asPuller } from '../../src/catalog/acceptance/scripts.ts'
 import {
-  checkScript,
   keepalivedConfig,
   paths as keepalivedPaths,
 } from '../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
+import { checkScript, haproxyStatusFrontend } from '../../src/catalog/loadBalancer/address/checks.ts'
 import { placesOf } from '../../src/catalog/loadBalancer/address/plan.ts'
+import { test as testKeepalived } from '../../src/catalog/loadBalancer/address/scripts.ts'
 import { haproxyConfig, haproxyPaths } from '../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { nginxConfig } from '../../src/catalog/loadBalancer/nginxConfig.ts'
 import { pools } from '../../src/catalog/loadBalancer/pools.ts'
@@ -38,7 +39,18 @@ interface Trial {
   readonly held: (root: string) => Outcome | Promise<Outcome>
 }
 
-const free = pools(example('dtr-ha')).map((pool, i) => ({ ...pool, bind: '127.0.0.1', port: 28_000 + i }))
+/** One pool has its servers by name. */
+const byName = pools(example('dtr-ha')).map(pool =>
+  pool.name === 'dtr_http'
+    ? { ...pool, servers: pool.servers.map(one => ({ ...one, address: 'localhost' })) }
+    : pool,
+)
+const free = byName.map((pool, i) => ({
+  ...pool,
+  bind: '127.0.0.1',
+  port: 28_000 + i,
+  isSticky: i % 2 === 0,
+}))
 const put = (root: string, path: string, text: string, mode = 0o644): void => {
   mkdirSync(join(root, path, '..'), { recursive: true })
   writeFileSync(join(root, path), text)
@@ -60,8 +72,10 @@ const trials: readonly Trial[] = [
     version: ['haproxy', '-v'],
     what: 'reads the configuration without a warning',
     held: root => {
+      put(root, '/etc/nsswitch.conf', 'hosts: files\n')
+      put(root, '/etc/hosts', '127.0.0.1 localhost\n')
       put(root, haproxyPaths.state, '1\n')
-      put(root, '/tmp/haproxy.cfg', haproxyConfig('dtr-ha', free).text)
+      put(root, '/tmp/haproxy.cfg', haproxyConfig('dtr-ha', free, haproxyStatusFrontend(free)).text)
       return good(inRoot(root, ['haproxy', '-c', '-f', '/tmp/haproxy.cfg']), /WARNING|ALERT/)
     },
   },
@@ -83,9 +97,13 @@ const trials: readonly Trial[] = [
       // It looks whether there is such an interface.
       const name = Object.keys(networkInterfaces()).find(one => one !== 'lo') ?? 'eth0'
       const address = resolveAddress({ ip: '192.0.2.10', interface: name }, ['lb1', 'lb2'], hosts)
-      put(root, keepalivedPaths.check, checkScript, 0o755)
-      put(root, '/tmp/keepalived.conf', keepalivedConfig('x', address, 'lb1', placesOf(address, new Map())))
-      const tested = inRoot(root, ['keepalived', '--config-test', '--use-file=/tmp/keepalived.conf'])
+      put(root, keepalivedPaths.check, checkScript('haproxy'), 0o755)
+      put(
+        root,
+        '/tmp/keepalived.conf',
+        keepalivedConfig('x', address, 'lb1', placesOf(address, new Map()), ['ucp', 'dtr']),
+      )
+      const tested = inRoot(root, ['sh', '-c', testKeepalived, 'test', '/tmp/keepalived.conf'])
       return good(tested, /./)
     },
   },

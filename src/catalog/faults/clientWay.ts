@@ -1,7 +1,7 @@
-import type { Estate, MutableJson } from '../../twin/estate.ts'
+import type { Estate } from '../../twin/estate.ts'
 import { reached } from '../loadBalancer/address/state.ts'
 import { serversOf, serverState } from '../loadBalancer/model.ts'
-import { peekBalancer } from '../loadBalancer/state.ts'
+import { checksAreBroken, peekBalancer } from '../loadBalancer/state.ts'
 import { osOf } from '../os/bareHost.ts'
 
 /** A try goes on for so long before a client gives up, and takes so long when all is well. */
@@ -29,16 +29,4 @@ export function memberReached(estate: Estate, pool: string, well: readonly strin
     if (host !== undefined) return host
   }
   return undefined
-}
-
-function checksAreBroken(estate: Estate, host: string): boolean {
-  const faults = (estate.hosts[host]?.state['drill'] ?? {}) as { readonly [id: string]: MutableJson }
-  return Object.values(faults).some(
-    one =>
-      typeof one === 'object' &&
-      one !== null &&
-      !Array.isArray(one) &&
-      one['kind'] === 'break-health-check' &&
-      one['state'] === 'on',
-  )
 }

@@ -18,16 +18,27 @@ type Endpoints = {
   readonly [pool: string]: { readonly [host: HostName]: { readonly address: string; readonly port: number } }
 }
 
-type RunningHaproxy = Loaded & { readonly servers: Servers; readonly endpoints?: Endpoints }
+type RunningHaproxy = Loaded & {
+  readonly servers: Servers
+  readonly endpoints?: Endpoints
+  /** Present only while it keeps crashing; it then has neither description nor servers. */
+  readonly restarts?: number
+}
 
 export const haproxy: Fact<RunningHaproxy> = {
   name: 'loadBalancer.haproxy',
   subject: (_, host) => `HAProxy on ${host}`,
   about:
-    'What the running HAProxy has loaded, from its runtime socket: {description, servers: {pool: {host: up|down|drain|maint|none}}, endpoints: {pool: {host: {address, port}}}}. null: no HAProxy of ours runs.',
+    'What the running HAProxy has loaded, from its runtime socket: {description, servers: {pool: {host: up|down|drain|maint|none}}, endpoints: {pool: {host: {address, port}}}}. While it keeps crashing: {restarts} and no servers. null: no HAProxy of ours runs.',
   scope: 'cluster',
   probe: () => ({ argv: ['sh', '-c', haproxyState, 'runbook-haproxy-state'] }),
+  reason: (seen, host) =>
+    seen?.restarts === undefined
+      ? undefined
+      : `HAProxy on ${host} keeps crashing; journalctl -u haproxy there says why`,
   parse: exit => {
+    const restarts = /^Restarts: (\d+)$/m.exec(exit.stdout)?.[1]
+    if (restarts !== undefined) return { description: '', servers: {}, restarts: Number(restarts) }
     if (exit.code === 3) return null
     // A socket left by a process that is gone.
     if (exit.code === 1 && /Connection refused/.test(exit.stderr)) return null
@@ -77,6 +88,8 @@ export const nginx: Fact<Loaded> = {
   probe: () => ({ argv: ['curl', '-sS', '--max-time', '5', `http://127.0.0.1:${nginxPaths.statusPort}/`] }),
   parse: exit => {
     if (exit.code === 7) return null
+    // A HAProxy of ours answers keepalived on the same port.
+    if (exit.code === 0 && exit.stdout.includes('Service ready.')) return null
     const found = /^(runbook [0-9a-f]{16})\s*$/.exec(exit.stdout)
     return exit.code === 0 && found?.[1] !== undefined ? { description: found[1] } : undefined
   },

@@ -9,6 +9,7 @@ import { findings as addressFindings, pages as addressPages } from './address/fi
 import { askBalancer, askHaproxy, type Servers } from './facts.ts'
 import { refusedLine, tooOldIn } from './haproxyReleases.ts'
 import { type ManagedSpec, MOVED, pools } from './pools.ts'
+import { findTakenPorts, takenPortPage } from './ports.ts'
 import { rendered } from './rendered.ts'
 
 /** What the running balancer says that a person should know before anything is done. */
@@ -17,8 +18,11 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   if (spec === undefined || spec.kind === 'external') return []
   return settle(topology, pages, [
     ...written(topology, spec, facts),
+    ...findTakenPorts(topology, spec, facts),
     ...addressFindings(topology, facts),
-    ...(spec.kind === 'haproxy' ? [...tooOld(topology, spec, facts), ...out(topology, spec, facts)] : []),
+    ...(spec.kind === 'haproxy'
+      ? [...tooOld(topology, spec, facts), ...findCrashLoops(spec, facts), ...out(topology, spec, facts)]
+      : []),
   ])
 }
 
@@ -66,6 +70,16 @@ function tooOld(topology: Topology, spec: ManagedSpec, facts: Facts): readonly F
         help: "install a newer HAProxy there, take a host with a newer distribution, or write 'kind: nginx'",
       },
     ]
+  })
+}
+
+function findCrashLoops(spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  return spec.hosts.flatMap((host): readonly Finding[] => {
+    const restarts = answerTo(askHaproxy(host), facts)?.restarts
+    if (restarts === undefined) return []
+    const message = `HAProxy on ${host} keeps crashing: systemd has restarted it ${restarts} times`
+    const help = `see why with 'journalctl -u haproxy' on ${host}`
+    return [{ code: 'RB0642', severity: 'warning', path: ['loadBalancer'], host, message, help }]
   })
 }
 
@@ -126,6 +140,14 @@ function replicasIn(servers: Servers): readonly string[] {
 
 export const pages: readonly RulePage[] = [
   ...addressPages,
+  takenPortPage,
+  {
+    code: 'RB0642',
+    title: 'HAProxy keeps crashing',
+    severity: 'warning',
+    why: 'systemd restarts it each time, so the unit looks active while clients lose their connections. It counts as running again when it has stayed up for ten seconds.',
+    fix: 'Read `journalctl -u haproxy` on the host. apply writes the configuration again, and fails if HAProxy still crashes.',
+  },
   {
     code: 'RB0816',
     title: 'HAProxy is too old for the configuration',

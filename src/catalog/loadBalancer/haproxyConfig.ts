@@ -74,7 +74,15 @@ defaults
 `
 }
 
-function frontAndBack({ name, bind, port, clientName, servers, check: health = PING }: Pool): string {
+function frontAndBack({
+  name,
+  bind,
+  port,
+  clientName,
+  servers,
+  isSticky,
+  check: health = PING,
+}: Pool): string {
   const lines = servers.map(one => {
     const check = one.checkPort === one.port ? 'check' : `check port ${one.checkPort}`
     const isPlain = one.scheme === undefined ? health.isPlain : one.scheme === 'http'
@@ -86,7 +94,7 @@ function frontAndBack({ name, bind, port, clientName, servers, check: health = P
     default_backend ${name}
 
 backend ${name}
-    balance leastconn
+    ${isSticky ? 'balance source\n    hash-type consistent' : 'balance leastconn'}
     option tcp-check
     tcp-check send GET\\ ${health.path}\\ HTTP/1.1\\r\\nHost:\\ ${clientName}\\r\\nConnection:\\ close\\r\\n\\r\\n
     tcp-check comment "GET ${health.path} answers ${codes(health)}"

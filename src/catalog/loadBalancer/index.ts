@@ -1,6 +1,7 @@
 import type { Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
+import { delivery } from './address/delivery.ts'
 import { askConfig, facts as addressFacts } from './address/facts.ts'
 import { questions, shares } from './address/plan.ts'
 import { askOther, facts, listed, serversAre } from './facts.ts'
@@ -8,6 +9,7 @@ import { findings, pages } from './findings.ts'
 import { kinds } from './kinds.ts'
 import { model } from './model.ts'
 import { converge } from './plays/converge.ts'
+import { askPorts } from './ports.ts'
 import { isMain, pools } from './pools.ts'
 import { activeChecks, rendered } from './rendered.ts'
 import { pages as rulePages, rules } from './rules.ts'
@@ -17,12 +19,16 @@ import { status } from './status.ts'
 export const loadBalancer: Product = {
   name: 'loadBalancer',
   wanted: topology => topology.loadBalancer !== undefined,
-  facts: [...facts, ...addressFacts],
+  facts: [...facts, ...addressFacts, delivery],
   asks: topology => {
     const spec = topology.loadBalancer
     if (!spec || spec.kind === 'external') return []
     const kept = topology.prune ? spec.hosts.map(askConfig) : []
-    return [...spec.hosts.map(host => askOther(spec, host)), ...(shares(spec) ? questions(spec) : kept)]
+    return [
+      ...spec.hosts.map(host => askOther(spec, host)),
+      ...askPorts(topology, spec),
+      ...(shares(spec) ? questions(spec) : kept),
+    ]
   },
   plays: { converge },
   quorums: () => [],

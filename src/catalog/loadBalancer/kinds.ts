@@ -14,7 +14,7 @@ export const kinds: readonly KindPage[] = [
     title: 'Configure the balancer',
     when: 'Its configuration is not the one made from the playbook, it does not run, or a member has been taken out.',
     does: 'Writes a candidate, has the balancer itself test it, swaps it in and reloads. Puts back members that somebody had taken out. With HAProxy, waits until all are up. Where SELinux is enforced, first allows the balancer its ports.',
-    care: 'A reload cuts no connection, and a candidate that fails its test changes nothing. If HAProxy replaces an NGINX of ours, or the reverse, the old one is stopped just before, which cuts open connections; it is started again if the new one does not start.',
+    care: 'A reload cuts no connection, and a candidate that fails its test changes nothing. If the balancer cannot load it, the former configuration is put back. If HAProxy replaces an NGINX of ours, or the reverse, the old one is stopped just before, which cuts open connections; it is started again if the new one does not start.',
   },
   {
     kind: 'loadBalancer.add',
@@ -48,7 +48,7 @@ export const kinds: readonly KindPage[] = [
     kind: 'loadBalancer.address',
     title: 'Let a balancer share the address',
     when: 'The playbook has `loadBalancer.address`, and keepalived on the host is not configured for it or does not run.',
-    does: 'Listens for other virtual routers and for whoever has the address, has keepalived test its configuration, then starts it, also at boot. A script that runs as `nobody` asks the balancer every second whether it is alive.',
+    does: 'Listens for other virtual routers and for whoever has the address, has keepalived test its configuration, then starts it, also at boot. A script that runs as `nobody` asks the balancer every second whether it is alive and reaches members. A balancer that joins then connects to the address, to see that the network delivers it.',
     care: 'One balancer after another, the one that has the address last. A reload moves nothing. If another machine has the address, or does not hear the others, nothing is started.',
   },
   {

@@ -47,6 +47,8 @@ export const model: Model = (line, host, estate) => {
   if (named.startsWith('runbook-balancer-')) return external(estate, named, words[3] ?? '', words[4] ?? '')
   if (program === 'curl' && words.at(-1) === `http://127.0.0.1:${nginxPaths.statusPort}/`) {
     const found = peekBalancer(estate, host)
+    if (found?.config.includes('monitor-uri') && runs(estate, host, 'haproxy'))
+      return exit(0, '<html><body><h1>200 OK</h1>\nService ready.\n</body></html>\n')
     if (found?.kind !== 'nginx' || !runs(estate, host, 'nginx'))
       return exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1 port 8182: Connection refused\n')
     return exit(0, `${/return 200 "(runbook [0-9a-f]{16})/.exec(found.config)?.[1] ?? ''}\n`)

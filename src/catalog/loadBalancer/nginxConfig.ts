@@ -6,6 +6,9 @@ import { endpoint, type Pool } from './pools.ts'
 export const nginxPaths = {
   config: '/etc/nginx/nginx.conf',
   candidate: '/etc/nginx/nginx.conf.runbook',
+  /** Last addresses of DNS names, and the `server` lines made of them. */
+  names: '/etc/nginx/runbook-names',
+  resolveNames: '/usr/local/sbin/runbook-nginx-names',
   statusPort: 8182,
 } as const
 
@@ -47,14 +50,27 @@ http {
 `
 }
 
-function upstream({ name, bind, port, servers }: Pool, down: readonly HostName[]): string {
-  const lines = servers.map(
-    one =>
-      `        server ${endpoint(one.address, one.port)} max_fails=2 fail_timeout=30s${down.includes(one.host) ? ' down' : ''};`,
+/** True for a DNS name, which `nginxNames.ts` looks up in place of NGINX. */
+export function isName(address: string): boolean {
+  return !address.includes(':') && /[a-z]/i.test(address)
+}
+
+function upstream({ name, bind, port, servers, isSticky }: Pool, down: readonly HostName[]): string {
+  // NGINX never pauses the only server of an upstream. A server by name has a placeholder beside it, so that has to be said.
+  const maxFails = servers.length === 1 && servers.every(one => isName(one.address)) ? 0 : 2
+  const options = (host: HostName) =>
+    `max_fails=${maxFails} fail_timeout=30s${down.includes(host) ? ' down' : ''}`
+  const lines = servers.map(one =>
+    isName(one.address)
+      ? `# resolve ${name} ${one.address} ${one.port} ${options(one.host)}`
+      : `server ${endpoint(one.address, one.port)} ${options(one.host)};`,
   )
+  // A pattern may match no file, and an upstream needs a server: so the configuration passes its test before any name is looked up.
+  if (servers.some(one => isName(one.address)))
+    lines.push(`include ${nginxPaths.names}/${name}[.]conf;`, 'server 127.0.0.1:1 down;')
   return `    upstream ${name} {
-        least_conn;
-${lines.join('\n')}
+        ${isSticky ? 'hash $remote_addr consistent' : 'least_conn'};
+        ${lines.join('\n        ')}
     }
     server {
         listen ${endpoint(bind, port)}${bind === '::' ? ' ipv6only=off' : ''};

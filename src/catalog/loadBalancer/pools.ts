@@ -31,6 +31,8 @@ export interface Pool {
   readonly servers: readonly Server[]
   /** How a server shows that it is well. Absent: `/_ping` answers 200 over TLS. */
   readonly check?: Health
+  /** All connections from one client address go to one server. */
+  readonly isSticky?: boolean
 }
 
 /** A request that a server has to answer with one of these codes. */

@@ -1,10 +1,12 @@
 import { createHash } from 'node:crypto'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { haproxyAlive } from './address/keepalivedConfig.ts'
+import { needsStickyClients } from '../storage/lookupCache.ts'
+import { haproxyStatusFrontend } from './address/checks.ts'
 import { askBalancer } from './facts.ts'
 import { haproxyConfig, haproxyPaths } from './haproxyConfig.ts'
-import { nginxConfig, nginxPaths } from './nginxConfig.ts'
+import { isName, nginxConfig, nginxPaths } from './nginxConfig.ts'
+import { nameFiles } from './nginxNames.ts'
 import { type ManagedSpec, type Pool, pools } from './pools.ts'
 import { serviceRuns } from '../os/steps.ts'
 
@@ -17,6 +19,8 @@ export interface Rendered {
   readonly candidate: string
   /** Tests the candidate with the balancer's own reader. */
   readonly test: readonly string[]
+  /** More files that the configuration needs. */
+  readonly files?: readonly { readonly path: string; readonly text: string; readonly mode: string }[]
 }
 
 /**
@@ -30,13 +34,15 @@ export function rendered(
   down: readonly HostName[] = [],
   all: readonly Pool[] = pools(topology),
 ): Rendered {
+  const sticky = needsStickyClients(topology)
+  const balanced = all.map(pool => ({ ...pool, isSticky: sticky && pool.product !== 'ucp' }))
   if (spec.kind === 'haproxy') {
     const { config, candidate } = haproxyPaths
     const test = ['haproxy', '-c', '-f', candidate]
-    const alive = spec.address && haproxyAlive
+    const alive = spec.address && haproxyStatusFrontend(all)
     return {
       service: 'haproxy',
-      ...haproxyConfig(topology.name, all, alive),
+      ...haproxyConfig(topology.name, balanced, alive),
       config,
       candidate,
       test,
@@ -44,7 +50,8 @@ export function rendered(
   }
   const { config, candidate } = nginxPaths
   const test = ['nginx', '-t', '-c', candidate]
-  return { service: 'nginx', ...nginxConfig(topology.name, all, down), config, candidate, test }
+  const files = all.some(pool => pool.servers.some(one => isName(one.address))) ? nameFiles : []
+  return { service: 'nginx', ...nginxConfig(topology.name, balanced, down), config, candidate, test, files }
 }
 
 /** The file is in place, the service runs and starts at boot, and the running process has read this very configuration. */

@@ -1,72 +1,17 @@
 import { haproxyPaths } from './haproxyConfig.ts'
 import { RUNTIME, SAVE_STATE } from './haproxyStateFile.ts'
-import { nginxPaths } from './nginxConfig.ts'
 
 /** Shell texts for balancers, each named by the word that follows it in argv. */
 
-/** Read-only. Exit 3: no runtime socket of ours, so no HAProxy that we have configured runs. */
-export const haproxyState = `[ -S ${haproxyPaths.socket} ] || exit 3
+/**
+ * Read-only. Exit 3: no runtime socket of ours, so no HAProxy that we have configured runs. A unit that crashes over and over looks active
+ * between its crashes: it is reported if systemd has restarted it three times or more, and that last within ten seconds.
+ */
+export const haproxyState = `systemctl show -p NRestarts -p ActiveEnterTimestampMonotonic haproxy 2>/dev/null | awk -F= '
+  { unit[$1] = $2 }
+  END { getline uptime <"/proc/uptime"; if (unit["NRestarts"] >= 3 && uptime - unit["ActiveEnterTimestampMonotonic"] / 1e6 < 10) print "Restarts: " unit["NRestarts"] }'
+[ -S ${haproxyPaths.socket} ] || exit 3
 echo "show info;show stat -1 4 -1" | socat -t5 - UNIX-CONNECT:${haproxyPaths.socket}`
-
-/**
- * Where SELinux is enforced, HAProxy may use few ports and NGINX fewer, which no test of a configuration tells. Sources: rhcs.te and apache.te of
- * github.com/fedora-selinux/selinux-policy; not tried on such a host.
- */
-const MAY_USE_PORTS = `enforced() { [ "$(getenforce 2>/dev/null)" = Enforcing ]; }
-allow() { case $(getsebool "$1") in *'--> on') ;; *) setsebool -P "$1" on ;; esac }`
-
-/**
- * Puts the tested candidate in place, reloads HAProxy and waits for the new process: `systemctl reload` returns earlier, and a command
- * sent meanwhile would reach the old one. Both share the socket for a moment, so the new one has to answer three times in a row.
- * A configuration that was not ours is kept beside the new one. DNS names are looked up again; a
- * name that does not resolve keeps its last address. Safe to repeat: without a candidate it only reloads.
- */
-export const haproxyActivate = `set -u
-cfg=${haproxyPaths.config} new=${haproxyPaths.candidate}
-${RUNTIME}
-${SAVE_STATE}
-worker() { runtime 'show info' 2>/dev/null | sed -n 's/^Pid: *//p'; }
-next=$cfg; [ ! -e "$new" ] || next=$new
-resolved=
-for name in $(sed -n 's/^ *server [^ ]* \\([^ :]*[A-Za-z][^ :]*\\):[0-9].*/\\1/p' "$next" | sort -u); do
-  if getent ahosts "$name" >/dev/null; then resolved="$resolved $name"
-  else echo "runbook: $name does not resolve on this host; HAProxy keeps its last address, if it had one" >&2; fi
-done
-save_state "$next" "$resolved" || exit 1
-if [ -e "$new" ]; then
-  if [ -e "$cfg" ] && ! grep -q '^# Written by runbook' "$cfg"; then cp -p "$cfg" "$cfg.before-runbook" || exit 1; fi
-  mv -f "$new" "$cfg" || exit 1
-fi
-${MAY_USE_PORTS}
-if enforced; then allow haproxy_connect_any || exit 1; fi
-systemctl enable haproxy || exit 1
-old=$(worker)
-if systemctl is-active --quiet haproxy; then systemctl reload haproxy || systemctl restart haproxy; else systemctl start haproxy; fi || exit
-left=300 answers=0
-while [ "$answers" -lt 3 ]; do
-  case $(worker) in ''|"$old") answers=0 ;; *) answers=$((answers + 1)) ;; esac
-  [ "$left" -gt 0 ] || { echo 'runbook: HAProxy has not loaded its configuration; journalctl -u haproxy says why' >&2; exit 1; }
-  sleep 0.1; left=$((left - 1))
-done
-save_state "$cfg"`
-
-/** As for HAProxy; NGINX keeps its listeners over a reload by itself. */
-export const nginxActivate = `set -u
-cfg=${nginxPaths.config} new=${nginxPaths.candidate}
-if [ -e "$new" ]; then
-  if [ -e "$cfg" ] && ! grep -q '^# Written by runbook' "$cfg"; then cp -p "$cfg" "$cfg.before-runbook" || exit 1; fi
-  mv -f "$new" "$cfg" || exit 1
-fi
-${MAY_USE_PORTS}
-if enforced; then
-  allow httpd_can_network_connect || exit 1
-  command -v semanage >/dev/null || { echo 'runbook: SELinux is enforced; install semanage (policycoreutils-python-utils), then resume' >&2; exit 3; }
-  for port in $(sed -n 's/^ *listen \\(.*:\\)\\{0,1\\}\\([0-9]*\\)[ ;].*/\\2/p' "$cfg" | sort -u); do
-    semanage port -a -t http_port_t -p tcp "$port" 2>/dev/null || semanage port -m -t http_port_t -p tcp "$port" || exit 1
-  done
-fi
-systemctl enable nginx || exit 1
-if systemctl is-active --quiet nginx; then systemctl reload nginx || systemctl restart nginx; else systemctl start nginx; fi`
 
 /**
  * Words: SERVICE, then a command. A balancer of ours of the other kind has the ports: it makes way for the command that puts the new one to

@@ -20,3 +20,16 @@ export function keepBalancer(estate: Estate, host: string, balancer: TwinBalance
   const found = estate.hosts[host]
   if (found) found.state['loadBalancer'] = balancer as unknown as MutableJson
 }
+
+/** True while a drill keeps the balancer on this host from reaching its members. */
+export function checksAreBroken(estate: Estate, host: string): boolean {
+  const faults = (estate.hosts[host]?.state['drill'] ?? {}) as { readonly [id: string]: MutableJson }
+  return Object.values(faults).some(
+    one =>
+      typeof one === 'object' &&
+      one !== null &&
+      !Array.isArray(one) &&
+      one['kind'] === 'break-health-check' &&
+      one['state'] === 'on',
+  )
+}

@@ -40,7 +40,7 @@ it('reads the address that balancers share out of the configuration of keepalive
   const { text } = haproxyConfig('dtr-ha', pools(example('dtr-ha')))
   const read = (address: VirtualAddress) => {
     const spec = resolveAddress(address, ['lb1'], { lb1: { address: '192.0.2.11' } })
-    const shared = keepalivedConfig('dtr-ha', spec, 'lb1', placesOf(spec, new Map()))
+    const shared = keepalivedConfig('dtr-ha', spec, 'lb1', placesOf(spec, new Map()), ['dtr'])
     const answers = balancerQuestions(['lb1']).map((asked, i) => [
       factKey(asked),
       { text: [text, shared][i] ?? '' },

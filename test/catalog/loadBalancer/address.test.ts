@@ -114,6 +114,41 @@ describe('an address that balancers share', () => {
     expect(await seen()).toMatchObject({ state: 'degraded', detail: 'no balancer has it' })
   })
 
+  it('goes to the balancer that reaches members, and stays where neither does', () => {
+    const estate = structuredClone(whole)
+    const cutOff = (host: string) => {
+      Object.assign(estate.hosts[host]?.state ?? {}, {
+        drill: { x: { kind: 'break-health-check', state: 'on' } },
+      })
+      settle(estate)
+      return holdersOf(estate, IP)
+    }
+    expect([cutOff('lb1'), cutOff('lb2')]).toEqual([['lb2'], ['lb2']])
+  })
+
+  it('is tried from the other balancer, by the first apply and by every later plan', async () => {
+    const stage = stageOf(topology)
+    stage.estate.shared['dropsSharedAddress'] = true
+    const { run, estate } = await play(planOf(topology, await look(topology, stage)), stage, {})
+    expect([...run.steps].flatMap(([id, { failure }]) => (failure ? [id] : []))).toEqual([
+      'loadBalancer.address@lb2',
+    ])
+    const facts = await look(topology, stageOf(topology, estate))
+    expect(loadBalancer.findings(topology, facts)).toMatchObject([
+      { code: 'RB0638', severity: 'error', host: 'lb2' },
+    ])
+    expect(loadBalancer.status(topology, facts)[0]?.detail).toBe(
+      'lb1 has it, but it cannot be reached from lb2',
+    )
+  })
+
+  it('stays while NGINX takes the place of HAProxy, which answers on the same loopback port', async () => {
+    const changed = { ...topology, loadBalancer: { ...topology.loadBalancer, kind: 'nginx' } } as Topology
+    const { estate } = await applied(changed, structuredClone(whole))
+    expect(holdersOf(estate, IP)).toHaveLength(1)
+    expect(osOf(estate, 'lb1').services['haproxy']?.active).toBe(false)
+  })
+
   it('speaks to a newcomer before that one starts', async () => {
     const grown = sharing(IP, ['lb3', 'lb1', 'lb2'])
     const { plan, facts } = await applied(
@@ -226,6 +261,8 @@ describe('what speaks against an address', () => {
     expect(seen('loadBalancer.others', rival(52, '198.51.100.99'), { ip: IP })).toEqual([])
     expect(seen('loadBalancer.others', { machine: 'Amazon EC2 ' }, { ip: IP })).toEqual(['RB0638 lb1'])
     expect(seen('loadBalancer.others', { machine: 'Microsoft Corporation ' }, { ip: IP })).toEqual([])
+    for (const hint of [{ machine: 'OpenStack Foundation ' }, { isRouted: true }])
+      expect(seen('loadBalancer.others', hint, { ip: IP })).toEqual(['RB0638 lb1'])
     const at = { name: 'dtr.example.com', ip: IP }
     expect(seen('loadBalancer.leads', ['198.51.100.10'], at)).toEqual(['RB0640 '])
     expect(seen('loadBalancer.leads', null, at)).toEqual(['RB0640 '])
@@ -280,7 +317,7 @@ it('reads its own configuration back, and knows another', () => {
   const topology = sharing({ ip: IP, routerId: 51 })
   const spec = topology.loadBalancer
   if (spec?.kind !== 'haproxy' || !spec.address) throw new Error('no address')
-  const text = keepalivedConfig('x', spec.address, 'lb1', placesOf(spec.address, new Map()))
+  const text = keepalivedConfig('x', spec.address, 'lb1', placesOf(spec.address, new Map()), ['dtr'])
   expect(config.parse(ended(text), undefined)).toEqual({
     ours: true,
     ip: IP,

@@ -8,7 +8,9 @@ import { haproxy, readHaproxy } from '../../../src/catalog/loadBalancer/facts.ts
 import { haproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { refusedLine } from '../../../src/catalog/loadBalancer/haproxyReleases.ts'
 import { nginxConfig } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
-import { pools } from '../../../src/catalog/loadBalancer/pools.ts'
+import { type ManagedSpec, pools } from '../../../src/catalog/loadBalancer/pools.ts'
+import { rendered } from '../../../src/catalog/loadBalancer/rendered.ts'
+import type { Topology } from '../../../src/playbook/topology.ts'
 import { haproxySet } from '../../../src/catalog/loadBalancer/scripts.ts'
 import { bench } from '../sh.ts'
 import { example } from '../dtr/onTwin.ts'
@@ -116,6 +118,18 @@ describe('the configuration', () => {
       undefined,
       undefined,
     ])
+  })
+
+  it.each([
+    ['haproxy', /backend (\S+)\n +balance source\n +hash-type consistent/g],
+    ['nginx', /upstream (\S+) \{\n +hash \$remote_addr consistent;/g],
+  ] as const)('of %s keeps a client on one replica where replicas share a path', (kind, pattern) => {
+    const topology = example('dtr-ha')
+    const spec = { ...topology.loadBalancer, kind } as ManagedSpec
+    const stickyPools = (storage: Topology['storage']) =>
+      [...rendered({ ...topology, storage }, spec).text.matchAll(pattern)].map(([, name]) => name)
+    expect(stickyPools({ kind: 'path', path: '/srv/images' })).toEqual(['dtr_https', 'dtr_http'])
+    expect(stickyPools(example('dtr-5-s3').storage)).toEqual([])
   })
 
   it('leads to the port that Kubernetes was installed with', () => {

@@ -2,11 +2,8 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { holding } from '../../../src/catalog/loadBalancer/address/facts.ts'
-import {
-  checkScript,
-  keepalivedConfig,
-  paths,
-} from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
+import { keepalivedConfig, paths } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
+import { checkScript } from '../../../src/catalog/loadBalancer/address/checks.ts'
 import { placesOf } from '../../../src/catalog/loadBalancer/address/plan.ts'
 import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { rendered } from '../../../src/catalog/loadBalancer/rendered.ts'
@@ -149,8 +146,11 @@ describe.skipIf(why !== undefined)('the real keepalived with our files', () => {
   /** What the step does, with the same scripts. */
   function share(name: 'lb1' | 'lb2') {
     const on = machines[name]
-    on.put(paths.check, checkScript, '755')
-    on.put(paths.candidate, keepalivedConfig('x', address, name, placesOf(address, new Map())))
+    on.put(paths.check, checkScript('haproxy'), '755')
+    on.put(
+      paths.candidate,
+      keepalivedConfig('x', address, name, placesOf(address, new Map()), ['ucp', 'dtr']),
+    )
     // As on a real host it has a parent, which it takes for lost where it does not know it.
     const tested = on.run(['sh', '-c', 'sh -c "$@"; exit $?', 'x', test, 'x', paths.candidate])
     expect(tested).toEqual({ code: 0, stdout: '', stderr: '' })
@@ -182,7 +182,7 @@ describe.skipIf(why !== undefined)('the real keepalived with our files', () => {
     for (const one of [lb1, lb2, client]) one.die()
   })
 
-  it('gives the address to one, and moves it when its balancer or its host dies', async () => {
+  it('gives the address to one, and moves it when its balancer or its host dies, or only the other reaches a member', async () => {
     expect(share('lb1')).toMatchObject({ code: 0 })
     await until('lb1 has the address', () => lb1.holds)
     expect(share('lb2')).toMatchObject({ code: 0 })
@@ -212,8 +212,14 @@ done`
     expect([lb1.holds, lb2.holds]).toEqual([false, true])
     said.push(`it is back, and the address stays: ${lost()}`)
 
-    lb2.die()
-    await until('lb1 has the address again', () => lb1.holds)
+    // So far neither has reached a member.
+    const memberIsUp = 'disable health dtr_https/d1;set server dtr_https/d1 health up\n'
+    lb1.must(['socat', '-', `UNIX-CONNECT:${haproxyPaths.socket}`], memberIsUp)
+    await until('lb1 has the address again', () => lb1.holds && !lb2.holds, 25)
+    said.push(`only the other reaches a member: ${lost()}`)
+
+    lb1.die()
+    await until('lb2 has the address again', () => lb2.holds)
     await pause(500)
     said.push(`the host dies: ${lost()}`)
     process.stdout.write(`${said.join('\n')}\n`)

@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { readHaproxy } from '../../../src/catalog/loadBalancer/facts.ts'
 import { haproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import type { Pool } from '../../../src/catalog/loadBalancer/pools.ts'
-import { haproxyActivate, haproxySet, haproxyState } from '../../../src/catalog/loadBalancer/scripts.ts'
+import { haproxyActivate } from '../../../src/catalog/loadBalancer/activation.ts'
+import { haproxySet, haproxyState } from '../../../src/catalog/loadBalancer/scripts.ts'
 import { bench } from '../sh.ts'
 
 /** Why these tests cannot run here; undefined if they can. */
@@ -16,8 +17,8 @@ export const whyNoHaproxy =
 /** Stands in for systemd. Like the real unit, `reload` only sends a signal. */
 const systemctl = `case $1 in
   is-active) [ -e $BENCH/pid ] ;;
-  start) haproxy -W -D -p $BENCH/pid -f $BENCH/haproxy.cfg >>$BENCH/log 2>&1 ;;
-  reload) kill -USR2 $(cat $BENCH/pid) ;;
+  restart) haproxy -W -D -p $BENCH/pid -f $BENCH/haproxy.cfg >>$BENCH/log 2>&1 ;;
+  reload*) kill -USR2 $(cat $BENCH/pid) ;;
   stop) kill $(cat $BENCH/pid); rm $BENCH/pid; while echo | socat - UNIX-CONNECT:$BENCH/runbook.sock; do sleep 0.02; done ;;
 esac`
 
@@ -38,7 +39,7 @@ export function realHaproxy(programs: { readonly [name: string]: string } = {}) 
       return run(haproxyActivate)
     },
     set: (state: string, server: string) => run(haproxySet, state, server),
-    restart: () => run('systemctl stop; systemctl start'),
+    restart: () => run('systemctl stop; systemctl restart'),
     read: async () => readHaproxy((await run(haproxyState)).stdout),
     log: () => readFileSync(join(host.dir, 'log'), 'utf8'),
     async remove() {

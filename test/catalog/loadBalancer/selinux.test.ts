@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { nginxPaths } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
-import { haproxyActivate, nginxActivate } from '../../../src/catalog/loadBalancer/scripts.ts'
+import { haproxyActivate, nginxActivate } from '../../../src/catalog/loadBalancer/activation.ts'
 import { bench } from '../sh.ts'
 
 const programs = (mode: string) => ({
@@ -12,6 +12,7 @@ const programs = (mode: string) => ({
   setsebool: 'echo "setsebool $*" >>$BENCH/did; echo "$2" >>$BENCH/on',
   semanage: 'echo "semanage $*" >>$BENCH/did; [ "$2 $7" != "-a 443" ]',
   socat: 'echo "Pid: $$"',
+  curl: 'echo runbook 0123',
   systemctl: 'echo "systemctl $*" >>$BENCH/did',
 })
 
@@ -34,7 +35,8 @@ it('lets HAProxy use its ports where SELinux is enforced, once', async () => {
 })
 
 it('labels the ports that NGINX listens on', async () => {
-  const config = 'http {\n  listen 127.0.0.1:8182;\n}\nstream {\n  listen 443;\n  listen [::1]:8443;\n}\n'
+  const config =
+    'http {\n  listen 127.0.0.1:8182;\n  return 200 "runbook 0123";\n}\nstream {\n  listen 443;\n  listen [::1]:8443;\n}\n'
   const did = await activated('Enforcing', nginxActivate, nginxPaths.config, config)
   expect(did.slice(0, 5)).toEqual([
     'setsebool -P httpd_can_network_connect on',

@@ -97,6 +97,7 @@ export const config: Fact<Config> = {
 /** Members that are missing could not be told. */
 type Others = {
   readonly machine?: string
+  readonly isRouted?: true
   readonly used?: boolean
   readonly routers?: readonly { readonly id: number; readonly ips: readonly string[] }[]
 }
@@ -104,7 +105,7 @@ type Others = {
 export const others: Fact<Others> = {
   name: 'loadBalancer.others',
   about:
-    'Who else is in the network of the virtual address args {ip, interface}, before keepalived runs there: {machine, used, routers: [{id, ips}]}. used: somebody has the address. routers: virtual routers heard within 3 seconds, addresses as bytes. What could not be told is missing.',
+    'Who else is in the network of the virtual address args {ip, interface}, before keepalived runs there: {machine, isRouted, used, routers: [{id, ips}]}. isRouted: the way to the address leads through a gateway. used: somebody has the address. routers: virtual routers heard within 3 seconds, addresses as bytes. What could not be told is missing.',
   scope: 'cluster',
   volatile: true,
   probe: args => ({
@@ -119,6 +120,7 @@ export const others: Fact<Others> = {
     const listened = lines.some(([word]) => word === 'listened')
     return {
       ...(machine && { machine: machine.slice(1).join(' ') }),
+      ...(lines.some(([word]) => word === 'routed') && { isRouted: true }),
       ...((used === 'yes' || used === 'no') && { used: used === 'yes' }),
       ...(listened && { routers: heard.map(([, id, ...ips]) => ({ id: Number(id), ips })) }),
     }

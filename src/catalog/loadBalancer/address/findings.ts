@@ -3,6 +3,7 @@ import { finder } from '../../../plan/finder.ts'
 import type { Finding, RulePage } from '../../../plan/finding.ts'
 import { bytesOf, isSameIp } from '../../../plan/ip.ts'
 import type { Topology } from '../../../playbook/topology.ts'
+import { findUndelivered, undeliveredPage } from './delivery.ts'
 import { askConfig, askHolding, askLeads, askNetwork, askOthers } from './facts.ts'
 import { formerOnes, frontsOf, placesOf, type SharingSpec, shares } from './plan.ts'
 
@@ -36,18 +37,7 @@ export const pages: readonly RulePage[] = [
     fix: 'Look at the difference in the plan. The old file is kept beside the new one as `keepalived.conf.before-runbook`.',
     acceptable: true,
   },
-  {
-    code: 'RB0638',
-    severity: 'error',
-    title: 'In this cloud an address does not move by itself',
-    why: 'AWS, Azure and Google Cloud deliver packets by their own tables and ignore the announcement by which a balancer takes an address over. The address would work nowhere, or on one balancer only.',
-    fix: "Use the provider's load balancer in front of the balancers, or a DNS name with health checks. Accept the finding if something of yours changes the provider's tables.",
-    acceptable: true,
-    sources: [
-      'https://learn.microsoft.com/en-us/azure/virtual-network/virtual-networks-faq',
-      'https://cloud.google.com/architecture/patterns-for-floating-ip-addresses-in-compute-engine',
-    ],
-  },
+  undeliveredPage,
   {
     code: 'RB0639',
     severity: 'error',
@@ -69,13 +59,6 @@ export const pages: readonly RulePage[] = [
 const find = finder(pages)
 const path = ['loadBalancer', 'address']
 
-/** By what the machine says of its maker. Azure's machines have a mark that others of Microsoft lack. */
-const clouds: readonly (readonly [RegExp, string])[] = [
-  [/^Amazon EC2/, 'AWS'],
-  [/7783-7084-3265-9085-8269-3286-77/, 'Azure'],
-  [/^Google/, 'Google Cloud'],
-]
-
 /** What hosts say that speaks against the address. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   const { loadBalancer: spec } = topology
@@ -93,7 +76,6 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
     })
     const others = answerTo(askOthers(address, host), facts)
     const rival = others?.routers?.find(({ id, ips }) => id === address.routerId && !ips.includes(own))
-    const cloud = clouds.find(([mark]) => mark.test(others?.machine ?? ''))?.[1]
     const config = answerTo(askConfig(host), facts)
     return [
       ...(answerTo(askNetwork(address, host), facts) === null
@@ -140,12 +122,15 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
             ),
           ]
         : []),
-      ...(cloud === undefined
-        ? []
-        : [at('RB0638', `${host} is a machine of ${cloud}, where an address does not move by itself`)]),
     ]
   })
-  return [...seen, ...unknown(spec, facts), ...astray(spec, facts), ...former(topology, spec, facts)]
+  return [
+    ...seen,
+    ...findUndelivered(spec, facts),
+    ...unknown(spec, facts),
+    ...astray(spec, facts),
+    ...former(topology, spec, facts),
+  ]
 }
 
 /** Who has shared the address and is not taken care of by this plan. */

@@ -23,6 +23,14 @@ export const model: Model = (line, host, estate) => {
     const used = holdersOf(estate, words[3] ?? '').length > 0 ? 'yes' : 'no'
     return exit(0, isOurs ? 'ours\n' : `machine QEMU \nused ${used}\nlistened\n`)
   }
+  if (named === 'runbook-address-delivery') {
+    const ip = words[3] ?? ''
+    if (files[paths.config]?.content.includes(`: ${ip}. `) !== true) return exit(3)
+    const holders = holdersOf(estate, ip)
+    // `estate.shared.dropsSharedAddress`: a network that delivers by its own tables.
+    const isDelivered = estate.shared['dropsSharedAddress'] ? holders.includes(host) : holders.length > 0
+    return exit(0, isDelivered ? 'delivered\n' : 'dropped\n')
+  }
   if (named === 'runbook-address-name') return exit(0, `${words[4] ?? ''} STREAM ${words[3] ?? ''}\n`)
   if (named === 'runbook-keepalived-test') return exit(osOf(estate, host).packages['keepalived'] ? 0 : 127)
   if (program === 'sysctl' && words.at(-1) === paths.bind) return exit(0)

@@ -6,8 +6,10 @@ import type { AddressSpec, Topology } from '../../../playbook/topology.ts'
 import { fileIs, plain, serviceRuns } from '../../os/steps.ts'
 import type { Context } from '../../product.ts'
 import type { ManagedSpec } from '../pools.ts'
+import { checkScript } from './checks.ts'
+import { askDelivery, undeliveredPage } from './delivery.ts'
 import { askConfig, askHolding, askLeads, askNetwork, askOthers } from './facts.ts'
-import { checkScript, keepalivedConfig, paths, type Place, unitOrder } from './keepalivedConfig.ts'
+import { keepalivedConfig, paths, type Place, unitOrder } from './keepalivedConfig.ts'
 import { activate, gone, test } from './scripts.ts'
 
 /** A balancer of ours that has an address to share. */
@@ -34,6 +36,7 @@ export function questions(spec: SharingSpec): readonly FactRef[] {
       askHolding(address, host),
       askConfig(host),
       askOthers(address, host),
+      askDelivery(spec, host),
     ]),
     ...hosts.slice(0, 1).flatMap(host => frontsOf(spec).map(({ name }) => askLeads(address, host, name))),
   ]
@@ -167,9 +170,15 @@ function bound({ facts }: Context, spec: SharingSpec, step: Step): Step {
 function share({ topology, facts }: Context, spec: SharingSpec, host: HostName, turns: Turns): Step {
   const { address } = spec
   const places = placesOf(address, facts)
-  const text = keepalivedConfig(topology.name, address, host, places)
+  const text = keepalivedConfig(
+    topology.name,
+    address,
+    host,
+    places,
+    frontsOf(spec).map(({ product }) => product),
+  )
   const files = [
-    { path: paths.check, text: checkScript, mode: '0755' },
+    { path: paths.check, text: checkScript(spec.kind), mode: '0755' },
     { path: paths.unit, text: unitOrder(spec.kind), mode: '0644' },
   ]
   const isFirst = turns.isNew && host === turns.holder
@@ -178,6 +187,8 @@ function share({ topology, facts }: Context, spec: SharingSpec, host: HostName, 
     places.get(host)?.interface ?? '',
   ]
   const has: Check = { ...askHolding(address, host), is: { holds: true } }
+  const isJoining = host !== turns.holder && (turns.isNew || !answerTo(askConfig(host), facts))
+  const triesAddress = isJoining && !topology.accepts?.some(({ code }) => code === undeliveredPage.code)
   return {
     ...plain,
     id: shareId(host),
@@ -205,8 +216,9 @@ function share({ topology, facts }: Context, spec: SharingSpec, host: HostName, 
       ...files.map(one => fileIs(host, one.path, digestOf(one.text), one.mode)),
       { fact: 'os.file', host, args: { path: paths.candidate }, is: null },
       serviceRuns(host, 'keepalived'),
+      ...(triesAddress ? [{ ...askDelivery(spec, host), is: { isDropped: false } }] : []),
     ],
-    withinSeconds: 10,
+    withinSeconds: 20,
     takes: { p50Seconds: 10, p90Seconds: 40 },
   }
 }

@@ -60,7 +60,7 @@ ip=$1 dev=$2
 if grep -qs "^# Written by runbook for .*: $ip\\. " ${paths.config}; then echo ours; exit; fi
 echo "machine $(cat /sys/class/dmi/id/sys_vendor /sys/class/dmi/id/chassis_asset_tag 2>/dev/null | tr '\\n' ' ')"
 route=$(ip -o route get "$ip" 2>/dev/null)
-case $route in local*|*' via '*|'') exit ;; esac
+case $route in local*|'') exit ;; *' via '*) echo routed; exit ;; esac
 [ -n "$dev" ] || dev=$(printf '%s\\n' "$route" | sed -n 's/.* dev \\([^ ]*\\) .*/\\1/p')
 ${USED}
 ${HEAR}

@@ -1,6 +1,6 @@
 import type { Estate } from '../../../twin/estate.ts'
 import { osOf } from '../../os/bareHost.ts'
-import { peekBalancer } from '../state.ts'
+import { checksAreBroken, peekBalancer } from '../state.ts'
 
 /** What the twin keeps of keepalived, at `estate.hosts[h].state.keepalived`. Package and unit are the operating system's. */
 interface TwinKeepalived {
@@ -33,10 +33,14 @@ export function holdersOf(estate: Estate, ip: string): readonly string[] {
     .sort()
     .filter(host => isAble(estate, host, ip))
   const isCutOff = (host: string): boolean => estate.hosts[host]?.state['cutOff'] === true
-  // Nobody gives it back: who has it keeps it. Of two that have had it apart, and of those that begin, the priority decides.
+  // A balancer that reaches members goes first. Among equals the holder keeps the address.
   const rank = (host: string): number => {
     const own = keepalivedOn(estate, host)
-    return (own?.heldMs === undefined ? 0 : 1000) + (own?.priority ?? 0)
+    return (
+      (checksAreBroken(estate, host) ? 0 : 2000) +
+      (own?.heldMs === undefined ? 0 : 1000) +
+      (own?.priority ?? 0)
+    )
   }
   const [first] = able.filter(host => !isCutOff(host)).sort((a, b) => rank(b) - rank(a))
   return [...(first === undefined ? [] : [first]), ...able.filter(isCutOff)]

@@ -1,10 +1,12 @@
 import { answerTo, type Facts } from '../../../plan/fact.ts'
 import type { StatusRow } from '../../product.ts'
+import { listCutOff } from './delivery.ts'
 import { askHolding } from './facts.ts'
 import type { SharingSpec } from './plan.ts'
 
 /** Who has the shared address: one balancer, when all is well. */
-export function status({ address, hosts }: SharingSpec, facts: Facts): StatusRow {
+export function status(spec: SharingSpec, facts: Facts): StatusRow {
+  const { address, hosts } = spec
   const item = `load balancer: ${address.ip}`
   const seen = hosts.map(host => ({ host, holds: answerTo(askHolding(address, host), facts)?.holds }))
   const holders = seen.filter(({ holds }) => holds).map(({ host }) => host)
@@ -16,6 +18,14 @@ export function status({ address, hosts }: SharingSpec, facts: Facts): StatusRow
       detail: `${holders.join(' and ')} have it at once: they do not hear each other (VRRP, IP protocol 112)`,
     }
   const [host] = holders
+  const cutOff = listCutOff(spec, facts)
+  if (host !== undefined && cutOff.length > 0)
+    return {
+      item,
+      host,
+      state: 'degraded',
+      detail: `${host} has it, but it cannot be reached from ${cutOff.join(', ')}`,
+    }
   if (host !== undefined) return { item, host, state: 'ok', detail: `${host} has it` }
   if (unsure.length > 0)
     return { item, state: 'unknown', detail: `could not ask ${unsure.join(', ')}, and nobody else has it` }

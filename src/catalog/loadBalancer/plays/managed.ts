@@ -3,11 +3,12 @@ import type { HostName, Op, Step } from '../../../plan/step.ts'
 import type { Context } from '../../product.ts'
 import { plain } from '../../os/steps.ts'
 import { installScript } from '../../storage/packages.ts'
+import { haproxyActivate, nginxActivate } from '../activation.ts'
 import { packagesBeside, withAddress } from '../address/plan.ts'
 import { askHaproxy, askOther, serversAre } from '../facts.ts'
 import { type ManagedSpec, type Pool, pools } from '../pools.ts'
 import { activeChecks, type Rendered, rendered } from '../rendered.ts'
-import { haproxyActivate, haproxySet, makeWay, nginxActivate } from '../scripts.ts'
+import { haproxySet, makeWay } from '../scripts.ts'
 
 const section = 'Load balancer'
 
@@ -45,13 +46,14 @@ export function activate(made: Rendered, on?: HostName, instead?: string): reado
   const script = made.service === 'haproxy' ? haproxyActivate : nginxActivate
   const words = ['sh', '-c', script, `runbook-${made.service}-activate`]
   return [
+    ...(made.files ?? []).map(({ path, text, mode }) => ({ write: path, content: text, mode, ...where })),
     { write: made.candidate, content: made.text, mode: '0644', replaces: made.config, ...where },
     { exec: { argv: made.test }, timeoutSeconds: 30, ...where },
     {
       exec: {
         argv: instead === undefined ? words : ['sh', '-c', makeWay, 'runbook-make-way', instead, ...words],
       },
-      timeoutSeconds: 120,
+      timeoutSeconds: 240,
       ...where,
     },
   ]

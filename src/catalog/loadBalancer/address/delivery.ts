@@ -1,0 +1,119 @@
+import { answerTo, ask, type Fact, type Facts } from '../../../plan/fact.ts'
+import type { Finding, RulePage } from '../../../plan/finding.ts'
+import type { HostName } from '../../../plan/step.ts'
+import { textArg } from '../../os/text.ts'
+import { askHolding, askOthers } from './facts.ts'
+import { paths } from './keepalivedConfig.ts'
+import type { SharingSpec } from './plan.ts'
+
+/** Whether the network delivers the shared address to the balancer that announces it. */
+
+const ADVICE =
+  "allow the address for all balancers at the provider (OpenStack: allowed address pairs), or use the provider's load balancer and delete 'address'"
+
+export const undeliveredPage: RulePage = {
+  code: 'RB0638',
+  severity: 'error',
+  title: 'In this network an address does not move by itself',
+  why: "Cloud networks deliver packets by their own tables and ignore the announcement by which a balancer takes an address over. So apply connects to the address from each other balancer when it sets keepalived up, and every later plan does so again. Before that, only the machine's maker gives a hint: AWS, Azure and Google Cloud are refused, and providers where it depends on the network get a warning.",
+  fix: "Allow the address for all balancers at the provider (OpenStack: allowed address pairs). Or use the provider's load balancer in front of the balancers, or a DNS name with health checks. Accept the finding if something of yours changes the provider's tables; the address is then not tried.",
+  acceptable: true,
+  sources: [
+    'https://learn.microsoft.com/en-us/azure/virtual-network/virtual-networks-faq',
+    'https://cloud.google.com/architecture/patterns-for-floating-ip-addresses-in-compute-engine',
+    'https://bosh.cloudfoundry.org/docs/openstack-vrrp/',
+  ],
+}
+
+/**
+ * Read-only. Arguments: IP PORT. Exit 3: keepalived is not set up for IP. A refused connection has arrived, too. The other balancers' own
+ * addresses are the control: if they do not answer on that port either, a firewall or a dead host is the cause, and nothing is known.
+ */
+export const deliveryScript = `grep -qs "^# Written by runbook for .*: $1\\. " ${paths.config} || exit 3
+command -v socat >/dev/null || exit 127
+port=$2
+arrives() {
+  case $1 in *:*) to="[$1]" ;; *) to=$1 ;; esac
+  said=$(LC_ALL=C socat -u /dev/null "TCP:$to:$port,connect-timeout=2" 2>&1) || case $said in *refused*) ;; *) return 1 ;; esac
+}
+if arrives "$1"; then echo delivered; exit; fi
+for peer in $(sed -n '/unicast_peer/,/}/s/^ *\\([^ ]*\\) # .*/\\1/p' ${paths.config}); do
+  arrives "$peer" || { echo untold; exit; }
+done
+if arrives "$1"; then echo delivered; else echo dropped; fi`
+
+export const delivery: Fact<{ readonly isDropped: boolean }> = {
+  name: 'loadBalancer.delivery',
+  subject: (args, host) => `the way from ${host} to ${textArg(args, 'ip')}`,
+  about:
+    'Whether a connection from a balancer to the virtual address args {ip, port} is lost, although the other balancers answer on that port: {isDropped}. null: keepalived is not set up for the address.',
+  scope: 'cluster',
+  volatile: true,
+  reason: (seen, host) =>
+    seen?.isDropped
+      ? `${host} reaches the other balancers, but not the shared address (${undeliveredPage.code}): ${ADVICE}`
+      : undefined,
+  probe: args => ({
+    argv: [
+      'sh',
+      '-c',
+      deliveryScript,
+      'runbook-address-delivery',
+      textArg(args, 'ip'),
+      textArg(args, 'port'),
+    ],
+  }),
+  parse({ code, stdout }) {
+    if (code === 3) return null
+    const word = /^(delivered|untold|dropped)\n$/.exec(stdout)?.[1]
+    return code === 0 && word !== undefined ? { isDropped: word === 'dropped' } : undefined
+  },
+}
+
+export function askDelivery(spec: SharingSpec, host: HostName) {
+  const port = (spec.registry ?? spec.dtr ?? spec.ucp)?.port ?? 443
+  return ask(delivery, host, { ip: spec.address.ip, port })
+}
+
+/** Balancers that do not reach the address although another one has it. */
+export function listCutOff(spec: SharingSpec, facts: Facts): readonly HostName[] {
+  const isHeld = spec.hosts.some(host => answerTo(askHolding(spec.address, host), facts)?.holds)
+  return isHeld ? spec.hosts.filter(host => answerTo(askDelivery(spec, host), facts)?.isDropped) : []
+}
+
+/** By the maker that the firmware names. Azure's machines have an asset tag that others of Microsoft lack. */
+const NEVER_MOVES: readonly (readonly [RegExp, string])[] = [
+  [/^Amazon EC2/, 'AWS'],
+  [/7783-7084-3265-9085-8269-3286-77/, 'Azure'],
+  [/^Google/, 'Google Cloud'],
+]
+const MAY_NOT_MOVE =
+  /Hetzner|DigitalOcean|OpenStack|OracleCloud|Alibaba|Tencent|Huawei ?Cloud|Scaleway|Linode|Akamai|Vultr|Exoscale|UpCloud/i
+
+export function findUndelivered(spec: SharingSpec, facts: Facts): readonly Finding[] {
+  const { ip } = spec.address
+  const cutOff = listCutOff(spec, facts)
+  return spec.hosts.flatMap((host): readonly Finding[] => {
+    const at = (severity: Finding['severity'], message: string): readonly Finding[] => [
+      {
+        code: undeliveredPage.code,
+        severity,
+        path: ['loadBalancer', 'address'],
+        host,
+        message,
+        help: ADVICE,
+      },
+    ]
+    if (cutOff.includes(host))
+      return at('error', `${host} reaches the other balancers, but not ${ip}, which one of them has`)
+    const { machine = '', isRouted } = answerTo(askOthers(spec.address, host), facts) ?? {}
+    const cloud = NEVER_MOVES.find(([mark]) => mark.test(machine))?.[1]
+    if (cloud)
+      return at('error', `${host} is a machine of ${cloud}, where an address does not move by itself`)
+    const provider = MAY_NOT_MOVE.exec(machine)?.[0]
+    const hint = isRouted
+      ? `${host} reaches ${ip} through a gateway, which may not hear who announces the address`
+      : provider && `${host} is a machine of ${provider}, whose network may not let ${ip} move`
+    return hint ? at('warning', `${hint}; apply tries the address from another balancer`) : []
+  })
+}

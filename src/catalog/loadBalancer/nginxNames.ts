@@ -1,0 +1,36 @@
+import { nginxPaths } from './nginxConfig.ts'
+
+/**
+ * NGINX refuses to start if the name of an upstream server does not resolve. So nginx.conf has such a server as a comment,
+ * `# resolve POOL NAME PORT OPTIONS`, and this script writes its `server` lines into a file that the upstream includes.
+ * Argument: the configuration. Exit 1: a name has never resolved.
+ */
+export const resolveNamesScript = `#!/bin/sh
+# Written by runbook. Looks up the names of NGINX's servers. A name that does not resolve keeps its last addresses.
+servers=$(sed -n 's/^ *# resolve //p' "$1")
+[ -n "$servers" ] || exit 0
+mkdir -p ${nginxPaths.names} && cd ${nginxPaths.names} || exit 1
+column() { printf '%s\\n' "$servers" | cut -d ' ' -f "$1" | sort -u; }
+for name in $(column 2); do
+  { found=$(timeout 15 getent ahosts "$name") && echo "$found" | cut -d ' ' -f 1 | sort -u >"$name.new" && mv "$name.new" "$name.addresses"; } &
+done
+wait
+for name in $(column 2); do
+  [ -s "$name.addresses" ] || { echo "runbook: $name does not resolve on this host; add it to DNS or /etc/hosts" >&2; exit 1; }
+done
+for pool in $(column 1); do
+  printf '%s\\n' "$servers" | grep "^$pool " | while read -r _ name port options; do
+    sed "/:/s/.*/[&]/; s/.*/server &:$port $options;/" "$name.addresses"
+  done >"$pool.new" && mv "$pool.new" "$pool.conf" || exit 1
+done
+`
+
+/** Files that a configuration with DNS names needs. Names are looked up at each start, too, as NGINX itself would. */
+export const nameFiles = [
+  { path: nginxPaths.resolveNames, text: resolveNamesScript, mode: '0755' },
+  {
+    path: '/etc/systemd/system/nginx.service.d/runbook.conf',
+    text: `# Written by runbook.\n[Service]\nExecStartPre=-${nginxPaths.resolveNames} ${nginxPaths.config}\n`,
+    mode: '0644',
+  },
+] as const

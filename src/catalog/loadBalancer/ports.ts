@@ -1,0 +1,65 @@
+import { answerTo, type Facts } from '../../plan/fact.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { FactRef } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { askListener, describeListener } from '../os/listener.ts'
+import { askBalancer, askOther } from './facts.ts'
+import { nginxPaths } from './nginxConfig.ts'
+import { type ManagedSpec, pools } from './pools.ts'
+import { rendered } from './rendered.ts'
+
+export const takenPortPage: RulePage = {
+  code: 'RB0641',
+  title: 'Another program listens on a port of the balancer',
+  severity: 'error',
+  acceptable: true,
+  why: 'The balancer could not load its configuration, and that is one of the last steps of a run. The finding is only a warning where the balancer binds a single address, or where the host is also a member whose port this run may move.',
+  fix: 'Stop that program, or give the balancer another `port` or `bind`. Accept the finding if the port will be free in time.',
+}
+
+/** Ports that the balancer binds, each with the key of the playbook that leads to it. */
+function listPorts(topology: Topology, spec: ManagedSpec) {
+  const fronts = pools(topology).map(({ bind, port, product }) => ({
+    port,
+    path: ['loadBalancer', product],
+    bindsAll: ['*', '::', '0.0.0.0'].includes(bind),
+    isSettable: port === spec[product]?.port,
+  }))
+  const status = { port: nginxPaths.statusPort, path: ['loadBalancer'], bindsAll: true, isSettable: false }
+  return spec.kind === 'nginx' || spec.address ? [...fronts, status] : fronts
+}
+
+export function askPorts(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
+  const ports = listPorts(topology, spec)
+  return spec.hosts.flatMap(host => ports.map(({ port }) => askListener(host, port)))
+}
+
+export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  const { description } = rendered(topology, spec)
+  return spec.hosts.flatMap(host => {
+    const running = answerTo(askBalancer(spec.kind, host), facts)
+    if (running?.description === description) return []
+    const otherKind = spec.kind === 'haproxy' ? 'nginx' : 'haproxy'
+    const ours = [
+      ...(running ? [spec.kind] : []),
+      ...(answerTo(askOther(spec, host), facts) ? [otherKind] : []),
+    ]
+    const isMember = pools(topology).some(({ servers }) => servers.some(server => server.host === host))
+    return listPorts(topology, spec).flatMap(({ port, path, bindsAll, isSettable }): readonly Finding[] => {
+      const listener = answerTo(askListener(host, port), facts)
+      if (!listener || listener.unit === spec.kind || ours.includes(listener.program)) return []
+      const stop =
+        listener.unit === '' ? `stop ${listener.program}` : `run 'systemctl disable --now ${listener.unit}'`
+      return [
+        {
+          code: takenPortPage.code,
+          severity: bindsAll && !isMember ? 'error' : 'warning',
+          path,
+          host,
+          message: `${spec.kind} needs port ${port} on ${host}, but ${describeListener(listener)} listens there`,
+          help: `if nobody needs that program, ${stop} on ${host}; else ${isSettable ? `set another '${path.join('.')}.port'` : 'take another host as balancer'}`,
+        },
+      ]
+    })
+  })
+}
