@@ -19,32 +19,34 @@ import { finishStep } from './runStep.ts'
 import { shownLines } from './shown.ts'
 import { failureOf, type StepContext } from './stepContext.ts'
 
-/** Text of files in one batch, all together. */
+/** Maximum total size of the file contents and stdin in one batch. */
 const MOST_BYTES = 256 * 1024
-/** How many last lines of output a failure keeps. */
+/** Number of trailing output lines that a failure keeps. */
 const LAST_LINES = 15
 
-/** A step with every reference bound. */
+/** A step together with its wire form, in which all references are resolved. */
 interface Bound {
   readonly step: Step
   readonly sent: BatchStep
 }
 
 /**
- * Makes the goals of these steps hold, which are of one host and in their order (batchable.ts), by one message. The host looks, acts and
- * looks again for each, and halts at the first that does not come to its end; that one is brought to its end here, as every step is.
+ * Runs consecutive steps of one host with a single message (batchable.ts selects them). For each step the host checks
+ * the goal, runs the ops and checks again. The host stops at the first step that does not complete, and the
+ * controller finishes that step in the normal way.
  *
- * The rules of single steps hold:
- * - Intent first: one record with every step of the batch (`sent-ahead`) is on disk before the message leaves. Results reach the disk with the
- *   next intent. Where they are lost, the steps are in doubt and the host is asked. `came-back` names those that were never begun.
- * - The host goes on only where a fact's `shellCheck` is certain. Any other answer comes here, so "could not tell" leads to no effect, and the
- *   fact's own parser has the last word.
- * - Each command has its time limit, kept by a watcher beside the shell, and the name of a job, so it never starts twice.
- * - The host checks its lease before every action, not once per message.
- * - Nothing else depends on when they run: no late value, lane, question or group, and no command of more than 30 s.
+ * A batch is as safe as single steps:
+ * - One `sent-ahead` record that lists all steps is on disk before the message is sent. Results are synced with the
+ *   next intent. If results are lost, the steps are in doubt. `came-back` lists the steps that never started.
+ * - The host continues only if a fact's `shellCheck` is conclusive. The controller parses every other answer, so an
+ *   unknown state never leads to an effect.
+ * - Each command has a timeout and a job name, so no command starts twice.
+ * - The host checks its lease before every action.
+ * - No step has a late value, lane, question, quorum impact, or a command longer than 30 s.
  *
- * Never throws for anything a host does. Answers the steps that are to be performed one by one.
- * @param soon steps that will be sent after these: their host makes ready for all of them at once
+ * Host failures are recorded, not thrown.
+ * @param soon later steps whose jobs the host can prepare now
+ * @returns the steps that must run individually
  */
 export async function runBatch(
   steps: readonly Step[],
@@ -60,7 +62,7 @@ export async function runBatch(
   try {
     session = await context.unlessBroken(context.sessions.to(host))
   } catch (error) {
-    // How a host cannot be reached is told where steps are performed.
+    // runStep reports the connection failure.
     if (error instanceof Unreachable) return [first.id]
     throw error
   }
@@ -72,47 +74,52 @@ export async function runBatch(
     host,
     steps: bound.map(({ step }) => ({ step: step.id, attempt: attempts(step.id) + 1 })),
   })
-  const hearing = hear(bound, attempts, context)
+  const tracker = hear(bound, attempts, context)
   let halt: BatchStop | undefined
   let error: unknown
   try {
-    const sent = bound.map(({ sent: one }) => one)
-    const names = soon.flatMap(step =>
+    const sent = bound.map(({ sent: batchStep }) => batchStep)
+    const upcomingJobs = soon.flatMap(step =>
       step.run.flatMap((op, i) =>
         'exec' in op ? [jobName(context.runId, step, attempts(step.id) + 1, i)] : [],
       ),
     )
-    halt = await context.unlessBroken(session.batch({ steps: sent, soon: names, listener: hearing.listener }))
+    halt = await context.unlessBroken(
+      session.batch({ steps: sent, soon: upcomingJobs, listener: tracker.listener }),
+    )
   } catch (thrown) {
     if (!(thrown instanceof Unreachable) && !(thrown instanceof Fenced)) throw thrown
     error = thrown
   } finally {
-    hearing.stop()
+    tracker.stop()
     context.cache.invalidate(host)
   }
-  const at = halt?.index ?? hearing.over()
+  const at = halt?.index ?? tracker.completedCount()
   const stuck = at < bound.length ? bound[at]?.step : undefined
-  const began = stuck !== undefined && (hearing.hasBegun(at) || (halt?.at === 'look' && halt.lost === true))
-  const unsure = error instanceof Unreachable || halt?.lost === true
-  const back = unsure ? [] : bound.slice(began || error !== undefined ? at + 1 : at)
-  record({ kind: 'came-back', host, steps: back.map(({ step }) => step.id) })
+  const hasStarted =
+    stuck !== undefined && (tracker.hasBegun(at) || (halt?.at === 'look' && halt.lost === true))
+  const isUncertain = error instanceof Unreachable || halt?.lost === true
+  const notStarted = isUncertain ? [] : bound.slice(hasStarted || error !== undefined ? at + 1 : at)
+  record({ kind: 'came-back', host, steps: notStarted.map(({ step }) => step.id) })
   if (stuck === undefined) return []
   if (error !== undefined) {
     record({ kind: 'step-failed', step: stuck.id, failure: failureOf(error, stuck) })
     return []
   }
-  if (!began) return halt?.at === 'unable' ? steps.map(step => step.id) : [stuck.id]
-  const failure = hearing.failure()
+  if (!hasStarted) return halt?.at === 'unable' ? steps.map(step => step.id) : [stuck.id]
+  const failure = tracker.failure()
   if (failure !== undefined) {
     record({ kind: 'step-failed', step: stuck.id, failure })
     return []
   }
-  if (!hearing.hasBegun(at)) record({ kind: 'step-started', step: stuck.id, attempt: attempts(stuck.id) + 1 })
-  await finishStep(stuck, { attempt: attempts(stuck.id) + 1, ...hearing.ops(at) }, context)
+  if (!tracker.hasBegun(at)) record({ kind: 'step-started', step: stuck.id, attempt: attempts(stuck.id) + 1 })
+  await finishStep(stuck, { attempt: attempts(stuck.id) + 1, ...tracker.ops(at) }, context)
   return []
 }
 
-/** The first of them that can be bound and are small enough to go together; what is wrong with the next is told when it is performed. */
+/**
+ * Binds the leading steps that fit into one message. Stops at a step that fails to bind; runStep reports that error.
+ */
 async function bindAll(
   steps: readonly Step[],
   attempts: (step: StepId) => number,
@@ -136,13 +143,13 @@ async function bindAll(
 
 async function batchStepOf(step: Step, attempt: number, context: StepContext): Promise<BatchStep> {
   const { world } = context
-  const looks = (checks: readonly Check[]): Promise<readonly BatchCheck[]> =>
+  const bindChecks = (checks: readonly Check[]): Promise<readonly BatchCheck[]> =>
     Promise.all(
       checks.map(async check => {
         const { line, fact } = await questionOf(check, world)
-        const judged = fact.shellCheck?.(check.args, check.is)
-        if (judged === undefined) throw new Error(`a host cannot judge ${check.fact}`)
-        return { line, check: judged }
+        const shellCheck = fact.shellCheck?.(check.args, check.is)
+        if (shellCheck === undefined) throw new Error(`a host cannot judge ${check.fact}`)
+        return { line, check: shellCheck }
       }),
     )
   const effects: BatchEffect[] = []
@@ -158,44 +165,44 @@ async function batchStepOf(step: Step, attempt: number, context: StepContext): P
       })
     else throw new Error('neither a command nor a file')
   }
-  return { needs: await looks(step.requires), goal: await looks(step.goal), effects }
+  return { needs: await bindChecks(step.requires), goal: await bindChecks(step.goal), effects }
 }
 
-/** What a host has told of a batch so far. */
+/** Progress of a batch, as reported by the host so far. */
 interface Hearing {
   readonly listener: BatchListener
-  /** Nothing is listened to any more. @throws a mistake in the catalog that came to light */
+  /** Stops listening. @throws any error that a listener callback raised */
   stop(): void
-  /** How many have come to their end, from the first on. */
-  over(): number
+  /** Number of leading steps that have completed. */
+  completedCount(): number
   hasBegun(at: number): boolean
-  /** An effect that ended, and not well. */
+  /** Failure of an op that timed out or exited with an error. */
   failure(): Failure | undefined
-  /** The ops of the step that are known to have ended well, and the one that may be open. */
+  /** Returns the step's successful ops, and the op that may still be running. */
   ops(at: number): { readonly ended: readonly number[]; readonly open?: number }
 }
 
-/** Records what the host tells, as it tells it. */
+/** Creates a listener that records the host's batch reports as events. */
 function hear(bound: readonly Bound[], attempts: (step: StepId) => number, context: StepContext): Hearing {
   const { record, world, cache } = context
   const begun = new Set<number>()
-  const ends = bound.map(() => 0)
+  const endedOpCounts = bound.map(() => 0)
   const lastLines = bound.map((): string[] => [])
-  let over = 0
+  let completed = 0
   let failure: Failure | undefined
-  let mistake: { readonly error: unknown } | undefined
+  let listenerError: { readonly error: unknown } | undefined
   let listening = true
-  const heard =
-    <T extends readonly unknown[]>(tell: (step: Step, at: number, ...words: T) => void) =>
-    (at: number, ...words: T): void => {
+  const guarded =
+    <T extends readonly unknown[]>(handle: (step: Step, at: number, ...args: T) => void) =>
+    (at: number, ...args: T): void => {
       const step = bound[at]?.step
       if (!listening || step === undefined) return
       try {
-        tell(step, at, ...words)
+        handle(step, at, ...args)
       } catch (error) {
-        // A session's reader must not die of it. A broken run ends the wait for the host; a mistake is told after it.
+        // The session's reader must not crash. stop() rethrows the error after the wait for the host has ended.
         listening = false
-        mistake = { error }
+        listenerError = { error }
       }
     }
   const begin = (step: Step, at: number): void => {
@@ -204,65 +211,65 @@ function hear(bound: readonly Bound[], attempts: (step: StepId) => number, conte
     record({ kind: 'step-started', step: step.id, attempt: attempts(step.id) + 1 })
   }
   const beginOp = (step: Step, op: number): void => {
-    const one = step.run[op]
-    if (one === undefined) return
+    const planned = step.run[op]
+    if (planned === undefined) return
     cache.invalidate(step.host)
-    record({ kind: 'op-started', step: step.id, op, host: step.host, shown: showOp(one) })
+    record({ kind: 'op-started', step: step.id, op, host: step.host, shown: showOp(planned) })
   }
-  /** A host's word is enough to go on by. It is done when the fact's own parser finds so. */
-  const confirm = (step: Step, seen: readonly Exit[]): void => {
-    const facts = cache.store(step.goal.map((ref, i) => ({ ref, exit: seen[i] })))
+  /** Verifies the host's verdict on a goal with the fact's own parser. */
+  const verifyGoal = (step: Step, exits: readonly Exit[]): void => {
+    const facts = cache.store(step.goal.map((ref, i) => ({ ref, exit: exits[i] })))
     const missing = step.goal.find(check => !holds(check, facts))
     if (missing === undefined) return
     throw new Error(`${step.id}: its host took ${factKey(missing)} for true, and its parser does not`)
   }
-  const note = (at: number, text: string): void => {
+  const keepLine = (at: number, text: string): void => {
     const lines = lastLines[at]
     lines?.push(text)
     if (lines !== undefined && lines.length > LAST_LINES) lines.shift()
   }
   const listener: BatchListener = {
-    already: heard((step, at, seen: readonly Exit[], lost: boolean) => {
-      confirm(step, seen)
-      over = at + 1
-      // What held before we came is not our doing; what we may have begun and now holds is.
+    already: guarded((step, at, exits: readonly Exit[], lost: boolean) => {
+      verifyGoal(step, exits)
+      completed = at + 1
+      // The connection was lost, so this run may have started the step. Report the step as "changed".
       if (lost) begin(step, at)
       record({ kind: 'step-done', step: step.id, how: begun.has(at) ? 'changed' : 'already' })
     }),
-    begun: heard((step, at) => {
+    begun: guarded((step, at) => {
       begin(step, at)
       beginOp(step, 0)
     }),
-    line: heard((step, at, stream: 'out' | 'err', text: string) => {
+    line: guarded((step, at, stream: 'out' | 'err', text: string) => {
       for (const line of shownLines(text, world.redact)) {
-        note(at, line)
+        keepLine(at, line)
         record({ kind: 'output', step: step.id, host: step.host, stream, line })
       }
     }),
-    ended: heard((step, at, op: number, exit: Exit) => {
-      const one = step.run[op]
-      // A part that was sent again tells again how it ended.
-      if (one === undefined || op < (ends[at] ?? 0) || exit.code === undefined) return
+    ended: guarded((step, at, op: number, exit: Exit) => {
+      const planned = step.run[op]
+      // A resent message repeats the results of earlier ops.
+      if (planned === undefined || op < (endedOpCounts[at] ?? 0) || exit.code === undefined) return
       cache.invalidate(step.host)
-      const known = { host: step.host, op, shown: showOp(one) }
+      const location = { host: step.host, op, shown: showOp(planned) }
       if (exit.timedOut) {
-        const afterSeconds = 'exec' in one ? one.timeoutSeconds : 0
-        failure = { why: 'timeout', ...known, afterSeconds, lastLines: lastLines[at] ?? [] }
+        const afterSeconds = 'exec' in planned ? planned.timeoutSeconds : 0
+        failure = { why: 'timeout', ...location, afterSeconds, lastLines: lastLines[at] ?? [] }
         return
       }
       record({ kind: 'op-ended', step: step.id, op, code: exit.code })
       if (exit.code === 0) {
-        ends[at] = op + 1
+        endedOpCounts[at] = op + 1
         beginOp(step, op + 1)
         return
       }
-      if ('write' in one)
-        for (const line of exit.stderr.split('\n')) if (line !== '') note(at, world.redact.text(line))
-      failure = { why: 'exit', ...known, code: exit.code, lastLines: lastLines[at] ?? [] }
+      if ('write' in planned)
+        for (const line of exit.stderr.split('\n')) if (line !== '') keepLine(at, world.redact.text(line))
+      failure = { why: 'exit', ...location, code: exit.code, lastLines: lastLines[at] ?? [] }
     }),
-    done: heard((step, at, seen: readonly Exit[]) => {
-      confirm(step, seen)
-      over = at + 1
+    done: guarded((step, at, seen: readonly Exit[]) => {
+      verifyGoal(step, seen)
+      completed = at + 1
       record({ kind: 'step-done', step: step.id, how: 'changed' })
     }),
   }
@@ -270,13 +277,13 @@ function hear(bound: readonly Bound[], attempts: (step: StepId) => number, conte
     listener,
     stop() {
       listening = false
-      if (mistake !== undefined) throw mistake.error
+      if (listenerError !== undefined) throw listenerError.error
     },
-    over: () => over,
+    completedCount: () => completed,
     hasBegun: at => begun.has(at),
     failure: () => failure,
     ops(at) {
-      const count = ends[at] ?? 0
+      const count = endedOpCounts[at] ?? 0
       const ended = Array.from({ length: count }, (_, i) => i)
       return count < (bound[at]?.step.run.length ?? 0) ? { ended, open: count } : { ended }
     },

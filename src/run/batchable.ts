@@ -2,42 +2,41 @@ import type { Command, Op, Step, StepId, Value } from '../plan/step.ts'
 import type { Run } from './fold.ts'
 import type { World } from './world.ts'
 
-/** An op that takes longer than this at most is a job of its own, which outlives every line and login. */
+/** Longest timeout of a batched command. Longer commands run as separate jobs, which survive a lost connection. */
 export const SHORT_SECONDS = 30
-/** So many steps go in one message at most: so much has to be asked about after a crash, and so long a stop waits. */
+/** Maximum steps per batch. Limits how many steps are in doubt after a crash, and how long a stop takes. */
 const MOST_STEPS = 100
 
 /**
- * The steps that can be sent to the host of the first in one message, it among them; none when it cannot. They are those that stand next
- * to it on its host, in the order of the plan, up to the first that has to be performed by itself.
+ * Returns `first` and the following steps of the same host that can be sent in one batch, in plan order. Returns an
+ * empty list if `first` must run individually.
  *
- * A step can go so when its host alone can tell whether it may begin and whether it is done, nothing in it has to be asked for first,
- * its effects are short and touch that host alone, and no group or lane depends on when it runs. What nothing tells to be done is done
- * each time, and begun once: its host knows it by its name.
+ * A step qualifies if its host can evaluate all its checks, its ops are short and local, and no quorum or lane
+ * depends on its timing. A step without a goal qualifies too, because its job name keeps it from starting twice.
  */
 export function batchable(
   first: Step,
   waiting: Iterable<Step>,
   run: Run,
   world: Pick<World, 'facts'>,
-  isAlone: (step: StepId) => boolean,
+  mustRunAlone: (step: StepId) => boolean,
 ): readonly Step[] {
-  const chosen: Step[] = []
+  const batch: Step[] = []
   const ids = new Set<StepId>()
-  let isPast = false
+  let hasReachedFirst = false
   for (const step of waiting) {
-    isPast ||= step === first
-    if (!isPast || step.host !== first.host || step.barrier) continue
+    hasReachedFirst ||= step === first
+    if (!hasReachedFirst || step.host !== first.host || step.barrier) continue
     const fits =
       run.steps.get(step.id)?.state === 'waiting' &&
-      !isAlone(step.id) &&
+      !mustRunAlone(step.id) &&
       step.needs.every(need => ids.has(need) || run.steps.get(need)?.state === 'done') &&
       isBatchable(step, world)
-    if (!fits || chosen.length === MOST_STEPS) break
-    chosen.push(step)
+    if (!fits || batch.length === MOST_STEPS) break
+    batch.push(step)
     ids.add(step.id)
   }
-  return chosen
+  return batch
 }
 
 function isBatchable(step: Step, { facts }: Pick<World, 'facts'>): boolean {
@@ -75,7 +74,7 @@ function valuesOf({ argv, stdin, env }: Command): readonly Value[] {
   return [...argv, ...(stdin === undefined ? [] : [stdin]), ...Object.values(env ?? {})]
 }
 
-/** The controller has it, or can have it without asking a host. */
+/** True if the value can be resolved without querying a host. */
 function isAtHand(value: Value): boolean {
   if (typeof value === 'string') return true
   if ('join' in value) return value.join.every(isAtHand)

@@ -2,7 +2,7 @@ import type { Line } from '../hosts/session.ts'
 import type { Command, FactRef, Json, Value } from '../plan/step.ts'
 import type { World } from './world.ts'
 
-/** A late value could not be had: the fact behind it could not be told, or has no such member. */
+/** A late value is unavailable: its fact could not be read, or lacks the requested field. */
 export class Unbound extends Error {
   override readonly name = 'Unbound'
   readonly ref: FactRef
@@ -12,33 +12,36 @@ export class Unbound extends Error {
   }
 }
 
-/** A secret or file of the controller's could not be had; the message says which and why. */
+/** A secret or file could not be read on the controller. */
 export class Unresolved extends Error {
   override readonly name = 'Unresolved'
 }
 
-/** Answers a late fact; undefined when it could not be told. @throws Unbound where it is known why */
+/**
+ * Reads a fact just before use. Returns undefined if the fact is unknown.
+ * @throws UnboundValueError if the reason is known
+ */
 export type Late = (ref: FactRef, pick: string) => Promise<Json | undefined>
 
 /**
- * A command with every reference replaced by its value, just before use. Secret values are made known to the mask.
- * @throws Unbound, Unresolved, and Error when a secret stands in argv: a mistake in the catalog
+ * Resolves all references in a command and registers its secrets for masking.
+ * @throws UnboundValueError, UnresolvedReferenceError, or Error if a secret appears in argv (a bug in the catalog)
  */
 export async function bind(command: Command, world: World, late: Late): Promise<Line> {
-  if (command.argv.some(word => tainted(word, world)))
+  if (command.argv.some(argument => tainted(argument, world)))
     throw new Error('a secret may not stand in argv, where every user of the host can read it')
-  const bound = async (value: Value): Promise<string> => bindValue(value, world, late)
+  const resolve = async (value: Value): Promise<string> => bindValue(value, world, late)
   const [argv, env, stdin] = await Promise.all([
-    Promise.all(command.argv.map(bound)),
+    Promise.all(command.argv.map(resolve)),
     Promise.all(
-      Object.entries(command.env ?? {}).map(async ([name, value]) => [name, await bound(value)] as const),
+      Object.entries(command.env ?? {}).map(async ([name, value]) => [name, await resolve(value)] as const),
     ),
-    command.stdin === undefined ? undefined : bound(command.stdin),
+    command.stdin === undefined ? undefined : resolve(command.stdin),
   ])
   return { argv, env: Object.fromEntries(env), ...(stdin !== undefined && { stdin }) }
 }
 
-/** One value as text. @throws as `bind` */
+/** Resolves one value to text. Throws the same errors as `bindCommand`. */
 export async function bindValue(value: Value, world: World, late: Late): Promise<string> {
   if (typeof value === 'string') return value
   if ('secret' in value) {
@@ -77,11 +80,11 @@ function tainted(value: Value, world: World): boolean {
 }
 
 function pick(answer: Json | undefined, path: string): Json | undefined {
-  let seen: Json | undefined = answer
-  if (path === '') return seen
+  let current: Json | undefined = answer
+  if (path === '') return current
   for (const key of path.split('.')) {
-    if (typeof seen !== 'object' || seen === null) return undefined
-    seen = (seen as { readonly [key: string]: Json })[key]
+    if (typeof current !== 'object' || current === null) return undefined
+    current = (current as { readonly [key: string]: Json })[key]
   }
-  return seen
+  return current
 }

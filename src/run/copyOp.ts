@@ -7,15 +7,14 @@ import { type StepContext, StepFailed } from './stepContext.ts'
 import { stopped } from './waitFor.ts'
 import { passedMs, type World } from './world.ts'
 
-/** How often a long copy says how far it is. */
+/** Interval between progress lines. */
 const EVERY_MS = 5_000
-/** So many images are named in a failure; the journal has all. */
+/** Maximum number of images listed in a failure. The journal lists all. */
 const NAMED = 10
 
 /**
- * Brings the images of one registry into another. It may be done again as a whole, since what is there stays, and so it ends at once when the run
- * is to stop.
- * @throws StepFailed, also where a single image could not be copied
+ * Copies images from one registry to another. Copying is idempotent, so a stop request aborts the copy immediately.
+ * @throws StepFailed, even if only one image could not be copied
  */
 export async function copyOp(
   step: Step,
@@ -30,8 +29,11 @@ export async function copyOp(
   const refuse = (detail: string, help: string): StepFailed =>
     new StepFailed({ why: 'interrupted', host, detail, help, refused: true })
   if (copyImages === undefined)
-    throw refuse('no registry is reached from here', 'run it where both can be reached')
-  const what = {
+    throw refuse(
+      'this controller cannot copy images',
+      'run the command on a machine that reaches both registries',
+    )
+  const request = {
     copy: await openedRegistry(op.copy, world, late),
     into: await openedRegistry(op.into, world, late),
     also: op.also,
@@ -40,24 +42,24 @@ export async function copyOp(
   }
   const shown = showOp(op)
   record({ kind: 'op-started', step: step.id, op: index, host, shown })
-  const say = (line: string): void =>
+  const logLine = (line: string): void =>
     record({ kind: 'output', step: step.id, host, stream: 'out', line: world.redact.text(line) })
-  const tooLate = new AbortController()
+  const timeout = new AbortController()
   const startMs = passedMs(world.clock)
-  let saidMs = startMs
+  let lastLoggedMs = startMs
   const onState = (state: CopyState): void => {
     const nowMs = passedMs(world.clock)
-    if (nowMs - startMs > op.timeoutSeconds * 1000) tooLate.abort()
-    if (nowMs - saidMs < EVERY_MS) return
-    saidMs = nowMs
-    say(stateLine(state))
+    if (nowMs - startMs > op.timeoutSeconds * 1000) timeout.abort()
+    if (nowMs - lastLoggedMs < EVERY_MS) return
+    lastLoggedMs = nowMs
+    logLine(stateLine(state))
   }
-  let done: Copied
+  let result: Copied
   try {
-    const signal = AbortSignal.any([stop, tooLate.signal])
-    done = await context.unlessBroken(copyImages(what, { signal, onState }))
+    const signal = AbortSignal.any([stop, timeout.signal])
+    result = await context.unlessBroken(copyImages(request, { signal, onState }))
   } catch (error) {
-    if (tooLate.signal.aborted)
+    if (timeout.signal.aborted)
       throw new StepFailed({
         ...{ why: 'timeout', host, op: index, shown },
         ...{ afterSeconds: op.timeoutSeconds, lastLines: [] },
@@ -66,20 +68,20 @@ export async function copyOp(
     if (!(error instanceof RegistryError)) throw error
     throw refuse(error.message, error.help)
   }
-  for (const line of outcomeLines(done)) say(line)
-  const { failed } = done
+  for (const line of outcomeLines(result)) logLine(line)
+  const { failed } = result
   if (failed.length > 0) {
     const named = failed.slice(0, NAMED).map(({ image, why }) => `${image}: ${why}`)
     const more = failed.length > NAMED ? `; and ${String(failed.length - NAMED)} more` : ''
     throw refuse(
       `${String(failed.length)} images could not be copied: ${named.join('; ')}${more}`,
-      'mend that, or leave them behind with --except, then give the same command again',
+      'fix the cause, or skip these images with --except, then run the same command again',
     )
   }
   record({ kind: 'op-ended', step: step.id, op: index, code: 0 })
 }
 
-/** A registry with its references read. @throws what `bindValue` throws */
+/** Resolves a registry's CA and password references. */
 export async function openedRegistry(
   { ca, login, ...rest }: ImageRegistry,
   world: World,
@@ -94,12 +96,11 @@ export async function openedRegistry(
   }
 }
 
-/** '3 of 12 repositories, 140 images, 20 copied, 1.2 GB'. */
+/** Formats progress, such as '3 of 12 repositories, 140 images, 20 copied, 1.2 GB'. */
 export function stateLine({ repositories, images, copied, bytes }: CopyState): string {
   return `${repositories.done} of ${repositories.all} repositories, ${images} images, ${copied} copied, ${sizeText(bytes)}`
 }
 
-/** What a pass came to, a line each. */
 function outcomeLines({
   images,
   copied,

@@ -1,24 +1,26 @@
 import type { DrillMode, Service } from '../plan/drill.ts'
 import type { Digest, HostName, Json, StepId } from '../plan/step.ts'
 
-/** How a phase came to its end. 'stopped': it can be gone on with. */
+/** Result of a phase. A 'stopped' phase can be resumed. */
 export type PhaseOutcome = 'done' | 'failed' | 'stopped'
 export type DrillOutcome = 'done' | 'failed' | 'stopped' | 'aborted'
 
-/** What happens in a drill beside the runs of its phases. Stands in the same journal, and every figure of the report comes from here. */
+/** Events of a drill itself. They share a journal with the runs of its phases, and the report is computed from them. */
 export type DrillEvent =
   | {
       readonly kind: 'drill-started'
       readonly drill: string
       readonly name: string
       readonly mode: DrillMode
-      /** Of the drill's file and of the playbook, as they were before it began. */
+      /** Digests of the drill file and the playbook at the start of the drill. */
       readonly file: Digest
       readonly playbook: Digest
       readonly by: string
       readonly resumed: boolean
     }
-  /** `ok` false: the drill must not begin. `ok` null: could not be told, or was not asked in this mode. */
+  /**
+   * Result of a safety check. `ok` is false if the drill must not start, and null if unknown or skipped in this mode.
+   */
   | { readonly kind: 'guard'; readonly guard: string; readonly ok: boolean | null; readonly detail: string }
   | { readonly kind: 'phase-started'; readonly phase: string; readonly title: string }
   | {
@@ -28,7 +30,10 @@ export type DrillEvent =
       readonly detail?: string
     }
   | { readonly kind: 'checkpoint'; readonly phase: string; readonly name: string }
-  /** One try of a canary. `at` is its end. `seq` counts from 0 for each service; `tag` is what was written. `ok` null: it could not be tried. */
+  /**
+   * One test request to a service. `at` is the end time, `seq` counts from 0 per service, `tag` identifies the data
+   * written, and `ok` is null if the request could not be made.
+   */
   | {
       readonly kind: 'canary'
       readonly service: Service
@@ -39,7 +44,7 @@ export type DrillEvent =
       readonly digest?: string
       readonly detail?: string
     }
-  /** After the recovery: whether what a canary wrote is there. null: could not be told. */
+  /** Whether the data written by a test request survived the recovery. `there` is null if unknown. */
   | {
       readonly kind: 'found'
       readonly service: Service
@@ -51,8 +56,8 @@ export type DrillEvent =
       readonly groups: { readonly [name: string]: { readonly up: number; readonly members: number } }
     }
   /**
-   * A fault is on, or is not any more. `by`: the drill itself, `drill stop`, or the timer on the host. `off`: a recovery went on without the
-   * host, so that what the fault took away stays away.
+   * A fault was injected or undone, by the drill, by `drill stop`, or by the timer on the host. `off` means that a
+   * recovery continued without the host, so the host stays down.
    */
   | {
       readonly kind: 'fault'
@@ -71,7 +76,7 @@ export type DrillEvent =
       readonly answer: Json
     }
   | { readonly kind: 'aborted'; readonly rule: string; readonly detail: string }
-  /** A step of a phase's plan, for those who read only the journal. */
+  /** Lists the steps of a phase's plan, so that the journal can be read without the plan file. */
   | {
       readonly kind: 'planned'
       readonly phase: string
@@ -98,7 +103,6 @@ const drillKinds: ReadonlySet<string> = new Set<DrillEvent['kind']>([
   'drill-ended',
 ])
 
-/** True for what a drill says around its runs; the fold of a run leaves such events out. */
 export function isDrillEvent<T extends { readonly kind: string }>(
   event: T,
 ): event is Extract<T, { kind: DrillEvent['kind'] }> {

@@ -1,11 +1,11 @@
 import type { Check, Digest, HostName, Json, StepId } from '../plan/step.ts'
 import type { DrillEvent } from './drillEvent.ts'
 
-/** Why a step stopped. */
 export type Failure =
   /**
-   * 'unobservable': something had to be known and could not be told. 'interrupted': the controller could not go on by
-   * itself (a secret or file is missing, a question was not answered). `refused`: what it asked for was not done, for certain.
+   * 'unobservable': a required fact could not be read.
+   * 'interrupted': the controller could not continue (a missing secret or file, an unanswered question).
+   * `refused` is set if the op certainly had no effect.
    */
   | {
       readonly why: 'unreachable' | 'unobservable' | 'interrupted'
@@ -14,15 +14,15 @@ export type Failure =
       readonly help: string
       readonly refused?: true
     }
-  /** `requires` does not hold: the world is not where the plan left it. Nothing was done about it. */
+  /** A precondition (`requires`) is false: the hosts differ from what the plan expects. No op was run. */
   | { readonly why: 'diverged'; readonly check: Check; readonly seen: Json; readonly detail: string }
-  /** Every command ended well and yet the goal did not come true in time. */
+  /** All commands succeeded, but the goal was not met in time. */
   | {
       readonly why: 'goal-not-met'
       readonly check: Check
       readonly seen: Json
       readonly afterSeconds: number
-      /** Why, in the host's own words, or what a person can do about it. */
+      /** Explanation from the host, or advice for the operator. */
       readonly reason?: string
     }
   | {
@@ -49,24 +49,27 @@ export type Failure =
       readonly afterSeconds: number
       readonly lastLines: readonly string[]
     }
-  /** Another holder has the host by now: the op was not begun there, and this controller may do nothing more. */
+  /** Another controller took the host's lock. The op did not start, and this controller must stop. */
   | { readonly why: 'fenced'; readonly host: HostName; readonly detail: string; readonly help: string }
-  /** Begun, and nobody can say how it ended. */
+  /** The op started, but its result is unknown. */
   | {
       readonly why: 'in-doubt'
       readonly host: HostName
       readonly op: number
       readonly shown: string
       readonly detail: string
-      /** A person ended it. */
+      /** Set if an operator aborted the command. */
       readonly aborted?: true
     }
 
 export type Outcome = 'done' | 'failed' | 'stopped' | 'in-doubt'
-/** 'already': the goal held, nothing was run. 'changed': we made it hold. 'assumed': a person said so. */
+/** 'already': the goal was met and nothing ran. 'changed': this run met the goal. 'assumed': set with `--assume`. */
 export type How = 'already' | 'changed' | 'assumed'
 
-/** A step that was not begun because a group would have lost its majority, and the group as it would have been. */
+/**
+ * A step that was not started because a quorum would have lost its majority, with the counts that would have
+ * resulted.
+ */
 export interface Held {
   readonly step: StepId
   readonly quorum: string
@@ -75,8 +78,8 @@ export interface Held {
 }
 
 /**
- * Everything that can happen in a run. Journal, progress, JSON and reports all read this one union.
- * `at` is RFC 3339 in UTC. `attempt` counts from 1 and names the jobs on the hosts.
+ * All events of a run. The journal, progress display, JSON output and reports are built from them. `at` is RFC 3339
+ * in UTC. `attempt` counts from 1 and is part of the job names on the hosts.
  */
 export type Event = { readonly at: string } & (
   | {
@@ -86,16 +89,16 @@ export type Event = { readonly at: string } & (
       readonly name: string
       readonly steps: number
       readonly resumed: boolean
-      /** Hosts that the run goes on without. */
+      /** Hosts that are excluded from this run. */
       readonly without?: readonly HostName[]
-      /** What was chosen of the playbook. */
+      /** Parts of the playbook that were selected for this run. */
       readonly only?: readonly string[]
-      /** Groups that a step may leave without their majority, with the reason somebody gave. */
+      /** Quorums that are allowed to lose their majority, each with the operator's reason. */
       readonly overrides?: readonly { readonly quorum: string; readonly reason: string }[]
     }
   /**
-   * The intents of several steps of one host, in their order, before one message with all of them leaves: the host goes from one to the
-   * next and halts at the first that does not come to its end. What each came to is told by events of its own.
+   * Intent record for a batch of steps, written before the batch is sent. The host runs the steps in order and stops
+   * at the first that does not complete. Separate events report each step's result.
    */
   | {
       readonly kind: 'sent-ahead'
@@ -103,8 +106,8 @@ export type Event = { readonly at: string } & (
       readonly steps: readonly { readonly step: StepId; readonly attempt: number }[]
     }
   /**
-   * The host has answered: these of the steps sent ahead were not begun, and are not under way. Absent ones came to an end. A resume says
-   * so of those that went behind one which did not come to its end.
+   * Lists the steps of a batch that never started. A resume also records this event for the steps that were queued
+   * behind an incomplete step.
    */
   | { readonly kind: 'came-back'; readonly host: HostName; readonly steps: readonly StepId[] }
   | { readonly kind: 'step-started'; readonly step: StepId; readonly attempt: number }
@@ -137,14 +140,14 @@ export type Event = { readonly at: string } & (
       readonly by: string
       readonly answer: Json
     }
-  /** A person looked, and said how a step in doubt had ended. */
+  /** An operator declared whether a step in doubt had completed. */
   | { readonly kind: 'assumed'; readonly step: StepId; readonly done: boolean; readonly by: string }
   | { readonly kind: 'step-done'; readonly step: StepId; readonly how: How }
   | { readonly kind: 'step-failed'; readonly step: StepId; readonly failure: Failure }
   | {
       readonly kind: 'run-ended'
       readonly outcome: Outcome
-      /** Steps that could have begun, had a group been able to spare a member. Absent: none. */
+      /** Steps that were ready but would have cost a quorum its majority. */
       readonly held?: readonly Held[]
     }
   | DrillEvent

@@ -4,23 +4,26 @@ import type { FactRef, HostName, Json } from '../plan/step.ts'
 import { observe, type Observed, parse } from './observe.ts'
 import type { Sessions, World } from './world.ts'
 
-/** What a run knows of the hosts, and which of it is still true for certain. */
+/** Caches facts during a run and tracks which of them are still valid. */
 export interface FactCache {
-  /** The newest word on everything, old answers included: good for counting quorums, not for deciding what to do. */
+  /**
+   * Returns the latest value of every fact, even if stale. Good enough to count quorums, but not to decide on an
+   * effect.
+   */
   latest(): Facts
-  /** True when every answer is known and no effect of this run can have changed it since. */
+  /** True if all these facts are cached and no effect of this run can have changed them. */
   isFresh(refs: readonly FactRef[]): boolean
-  /** Asks the hosts, whatever is known already. */
+  /** Queries the hosts, bypassing the cache. */
   ask(refs: readonly FactRef[]): Promise<Observed>
-  /** Answers that a host gave between effects: the newest word, and nothing to rely on. Answers what they say. */
+  /** Parses, stores and returns the answers from a batch. The values count as stale, since more effects may follow. */
   store(answers: readonly { readonly ref: FactRef; readonly exit: Exit | undefined }[]): Facts
-  /** Call before and after an effect on a host: what it may change is no longer certain. */
+  /** Marks the facts that an effect on this host may change as stale. Call before and after each effect. */
   invalidate(host: HostName): void
 }
 
 /**
- * Facts read once serve until an effect could have changed them: a 'host' fact by an effect on its host, a 'cluster' fact by
- * any. So a run that changes nothing asks each host once.
+ * Creates a cache in which a 'host' fact is valid until an effect on its host, and a 'cluster' fact until any effect.
+ * A run that changes nothing therefore queries each host only once.
  */
 export function createFactCache(
   observed: Facts,
@@ -28,37 +31,38 @@ export function createFactCache(
   world: World,
   sessions: Sessions,
 ): FactCache {
-  const believed = new Map(observed)
+  const latest = new Map(observed)
   let clusterEpoch = 0
   const hostEpochs = new Map<HostName, number>()
   const epochOf = (ref: FactRef): number =>
     world.facts.get(ref.fact)?.scope === 'host' ? (hostEpochs.get(ref.host) ?? 0) : clusterEpoch
-  /** Epoch in which an answer was had; only for answers that were had within one epoch. */
-  const certain = new Map<string, number>()
-  for (const ref of refs) if (observed.has(factKey(ref))) certain.set(factKey(ref), epochOf(ref))
-  /** When the newest answer was asked for, so that a slow old answer does not replace a newer one. */
-  const askedAs = new Map<string, number>()
-  let count = 0
+  /** Epoch in which each fact was read. Omits facts whose query overlapped an effect. */
+  const readInEpoch = new Map<string, number>()
+  for (const ref of refs) if (observed.has(factKey(ref))) readInEpoch.set(factKey(ref), epochOf(ref))
+  /** Sequence number of each fact's latest query, so that a slow old answer does not replace a newer one. */
+  const queryNumbers = new Map<string, number>()
+  let queryCount = 0
 
   return {
-    latest: () => believed,
-    isFresh: refs => refs.every(ref => certain.get(factKey(ref)) === epochOf(ref)),
+    latest: () => latest,
+    isFresh: refs => refs.every(ref => readInEpoch.get(factKey(ref)) === epochOf(ref)),
     async ask(refs) {
-      const mine = ++count
+      const queryNumber = ++queryCount
       const questions = unique(refs)
       const epochs = questions.map(epochOf)
       const answer = await observe(questions, world, sessions)
       for (const [i, ref] of questions.entries()) {
         const key = factKey(ref)
-        if ((askedAs.get(key) ?? 0) > mine) continue
-        askedAs.set(key, mine)
+        if ((queryNumbers.get(key) ?? 0) > queryNumber) continue
+        queryNumbers.set(key, queryNumber)
         const value = answer.facts.get(key)
         const epoch = epochs[i]
-        if (value === undefined) believed.delete(key)
-        else believed.set(key, value)
-        // An effect begun while we asked may or may not be in the answer: use it now, do not rely on it later.
-        if (value !== undefined && epoch !== undefined && epoch === epochOf(ref)) certain.set(key, epoch)
-        else certain.delete(key)
+        if (value === undefined) latest.delete(key)
+        else latest.set(key, value)
+        // If an effect started during the query, the answer may be outdated. Return the answer, but do not mark it
+        // valid.
+        if (value !== undefined && epoch !== undefined && epoch === epochOf(ref)) readInEpoch.set(key, epoch)
+        else readInEpoch.delete(key)
       }
       return answer
     },
@@ -68,11 +72,11 @@ export function createFactCache(
         const key = factKey(ref)
         const fact = world.facts.get(ref.fact)
         const value = fact && exit?.code !== undefined ? parse(fact, exit, ref.args, world) : undefined
-        askedAs.set(key, ++count)
-        certain.delete(key)
-        if (value === undefined) believed.delete(key)
+        queryNumbers.set(key, ++queryCount)
+        readInEpoch.delete(key)
+        if (value === undefined) latest.delete(key)
         else {
-          believed.set(key, value)
+          latest.set(key, value)
           facts.set(key, value)
         }
       }

@@ -3,7 +3,7 @@ import { showOp } from '../plan/show.ts'
 import type { HostName, Plan } from '../plan/step.ts'
 import type { Event } from './event.ts'
 
-/** One command or file, as planned or as it was begun. */
+/** A command or file write, either planned or started. */
 export interface Effect {
   readonly step: string
   readonly op: number
@@ -11,23 +11,23 @@ export interface Effect {
   readonly shown: string
 }
 
-/** How well a run kept to its plan. `asPlanned` of `planned`; the two lists say what the difference is. */
+/** Comparison of the effects that a run started with the effects in its plan. */
 export interface Fidelity {
   readonly planned: number
   readonly asPlanned: number
-  /** Planned, and not begun: the run ended before, or the goal held sooner than was expected. */
+  /** Effects that were planned but not started, because the run ended early or the goal was already met. */
   readonly missing: readonly Effect[]
-  /** Begun, and not planned so. */
+  /** Effects that were started but not planned. */
   readonly unplanned: readonly Effect[]
-  /** Steps that the plan said are needed only if something does not come true by itself: how many were begun, how many held without. */
+  /** Counts of the steps planned as "if needed": `begun` steps ran, `spared` steps met their goal without running. */
   readonly ifNeeded: { readonly begun: number; readonly spared: number }
-  /** Deeds that were begun anew because nobody saw how they ended. */
+  /** Number of effects that were started again, for example because their result was unknown. */
   readonly repeated: number
 }
 
 /**
- * Compares the commands a run began with those of its plan. A step the outlook could not tell (`depend`) is planned when
- * it was begun. Without outlooks (a run read back) each step that was begun counts as planned.
+ * Compares the effects that a run started with its plan. A step whose forecast is 'depend', or that has no forecast,
+ * counts as planned if the step was started.
  */
 export function fidelity(plan: Plan, events: readonly Event[], outlooks?: readonly Outlook[]): Fidelity {
   const begun = new Map<string, Effect>()
@@ -39,17 +39,17 @@ export function fidelity(plan: Plan, events: readonly Event[], outlooks?: readon
     if (begun.has(key)) repeated += 1
     begun.set(key, { step, op, host, shown })
   }
-  const touched = new Set([...begun.values()].map(deed => deed.step))
+  const touched = new Set([...begun.values()].map(effect => effect.step))
   const will = new Map(outlooks?.map(outlook => [outlook.step, outlook.will]))
   const ifNeeded = (outlooks ?? []).filter(outlook => outlook.after !== undefined)
   const needed = ifNeeded.filter(outlook => touched.has(outlook.step)).length
-  // What the run did not come to was neither needed nor spared.
-  const held = new Set(events.flatMap(one => (one.kind === 'step-done' ? [one.step] : [])))
-  const spared = ifNeeded.filter(({ step }) => held.has(step) && !touched.has(step)).length
+  // Steps that the run never reached count as neither needed nor spared.
+  const completed = new Set(events.flatMap(event => (event.kind === 'step-done' ? [event.step] : [])))
+  const spared = ifNeeded.filter(({ step }) => completed.has(step) && !touched.has(step)).length
   const planned = plan.steps
     .filter(step => {
-      const said = will.get(step.id) ?? 'depend'
-      return said === 'run' || (said === 'depend' && touched.has(step.id))
+      const forecast = will.get(step.id) ?? 'depend'
+      return forecast === 'run' || (forecast === 'depend' && touched.has(step.id))
     })
     .flatMap(step =>
       step.run.flatMap((op, index): Effect[] =>
@@ -58,13 +58,13 @@ export function fidelity(plan: Plan, events: readonly Event[], outlooks?: readon
           : [{ step: step.id, op: index, host: op.on ?? step.host, shown: showOp(op) }],
       ),
     )
-  const wanted = new Set(planned.map(keyOf))
-  const missing = planned.filter(deed => !begun.has(keyOf(deed)))
+  const plannedKeys = new Set(planned.map(keyOf))
+  const missing = planned.filter(effect => !begun.has(keyOf(effect)))
   return {
     planned: planned.length,
     asPlanned: planned.length - missing.length,
     missing,
-    unplanned: [...begun].filter(([key]) => !wanted.has(key)).map(([, deed]) => deed),
+    unplanned: [...begun].filter(([key]) => !plannedKeys.has(key)).map(([, effect]) => effect),
     ifNeeded: { begun: needed, spared },
     repeated,
   }

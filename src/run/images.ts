@@ -1,76 +1,74 @@
 import type { ImageCopy, ImageRegistry } from '../plan/step.ts'
 
-/** How far a pass over the images of a registry is. */
+/** Progress of copying the images of a registry. */
 export interface CopyState {
   readonly repositories: { readonly done: number; readonly all: number }
-  /** Tags and wanted digests that were looked at. */
+  /** Number of tags and requested digests examined so far. */
   readonly images: number
   readonly copied: number
   readonly bytes: number
 }
 
-/** An image that is not in the other registry, and why. */
+/** An image that was not copied, with the reason. */
 export interface ImageLeft {
-  /** 'team/app:1.0' or 'team/app@sha256:…'. */
+  /** Image reference, such as 'team/app:1.0' or 'team/app@sha256:…'. */
   readonly image: string
   readonly why: string
 }
 
-/** What a pass came to. */
 export interface Copied {
   readonly repositories: number
-  /** Tags and wanted digests of the first registry. */
+  /** Number of tags and requested digests in the source registry. */
   readonly images: number
-  /** Had the same digest in both before. */
+  /** Number of images that already had the same digest in both registries. */
   readonly same: number
-  /** Were copied; where the pass only looked: would be. */
+  /** Number of images copied, or that would be copied in a dry run. */
   readonly copied: number
-  /** Digests that were compared after copying, those that were the same before included. */
+  /** Number of digests verified after copying, including the unchanged images. */
   readonly compared: number
-  /** Bytes of layers that were sent. What was mounted from another repository or was there is none. */
+  /** Bytes of layers uploaded. Excludes layers that already existed or were mounted from another repository. */
   readonly bytes: number
   readonly failed: readonly ImageLeft[]
-  /** Nobody could pull them from the first registry either: it does not have all their parts. */
+  /** Images that are incomplete in the source registry and cannot be pulled from there either. */
   readonly broken: readonly ImageLeft[]
-  /** Tags that only the other registry has: it got them otherwise, or they were deleted in the first one since. */
+  /** Tags that exist only in the target registry. */
   readonly others: readonly string[]
 }
 
-/** How a pass is made. */
 export interface CopyOptions {
-  /** Compare, and send nothing. */
+  /** Dry run: compare the registries without copying. */
   readonly look?: boolean
-  /** How many images at once. */
+  /** Number of images copied concurrently. */
   readonly parallel?: number
   readonly signal?: AbortSignal
-  /** Called whenever something changed: often. */
+  /** Progress callback, called after every change. */
   readonly onState?: (state: CopyState) => void
 }
 
-/** A registry with its references read. */
+/** A registry whose CA and password references are resolved. */
 export type OpenImageRegistry = Omit<ImageRegistry, 'ca' | 'login'> & {
   readonly ca?: string
   readonly login?: { readonly username: string; readonly password: string }
 }
 
-/** What is copied, its references read. */
+/** A copy request whose registry credentials are resolved. */
 export interface OpenImageCopy extends Pick<ImageCopy, 'also' | 'except' | 'last'> {
   readonly copy: OpenImageRegistry
   readonly into: OpenImageRegistry
 }
 
-/** Goes once over all images. @throws RegistryError when one of the two registries cannot be used at all */
+/** Copies all images once. @throws RegistryError if either registry is unusable */
 export type CopyImages = (what: OpenImageCopy, options?: CopyOptions) => Promise<Copied>
 
-/** A registry does not do what it was asked. The message names it, what was asked, and what it said. */
+/** A registry request failed. The message contains the registry, the request and the response. */
 export class RegistryError extends Error {
   override readonly name = 'RegistryError'
   readonly help: string
-  /** The same would befall every other image. */
+  /** True if the error would affect every other image too. */
   readonly isGeneral: boolean
-  /** Nobody takes connections there. */
+  /** True if the registry does not accept connections. */
   readonly isDown: boolean
-  /** What it answered; undefined: nothing, or nothing that is wrong by its code. */
+  /** HTTP error status, if the registry responded with one. */
   readonly status: number | undefined
   constructor(
     message: string,

@@ -1,21 +1,21 @@
 import { readTar } from './readTar.ts'
 import type { Bytes } from './store.ts'
 
-/** What is in a registry's folder, by the names that its storage format gives. Digests are without 'sha256:'. */
+/** Paths in the registry's storage layout. Digests appear without the 'sha256:' prefix. */
 const TAG = /(?:^|\/)repositories\/(.+)\/_manifests\/tags\/([^/]+)\/current\/link$/
 const MANIFEST = /(?:^|\/)repositories\/(.+)\/_manifests\/revisions\/sha256\/([0-9a-f]{64})\/link$/
-/** Tags of which the registry itself lacked a part when it was copied, by their folders. */
+/** File that lists the folders of the tags that were already incomplete in the registry at backup time. */
 const INCOMPLETE = /(?:^|\/)incomplete$/
 const BLOB = /(?:^|\/)blobs\/sha256\/[0-9a-f]{2}\/([0-9a-f]{64})\/data$/
 
-/** No registry takes a larger manifest. */
+/** Registries reject manifests above this size. */
 const MOST_MANIFEST_BYTES = 4 * 1024 * 1024
-/** So many tags are named; of the others their number says enough. */
+/** Maximum number of broken tags listed by name. */
 const MOST_NAMED = 5
 
 /**
- * Reads a tar of a registry's folder and says which tags could not be pulled from it: their manifest is missing, or a layer of it, and the registry had it. The links
- * have to come before the blobs, since only they tell which blobs are manifests.
+ * Reads a tar of a registry's storage and reports tags whose manifest or layers are missing from the archive. Link
+ * files must precede the blobs, because only the links identify which blobs are manifests.
  */
 export async function imagesIn(
   bytes: Bytes,
@@ -30,7 +30,7 @@ export async function imagesIn(
   const manifests = new Set<string>()
   const revisions = new Set<string>()
   const blobs = new Set<string>()
-  /** Digests that each manifest names. */
+  /** Digests referenced by each manifest. */
   const parts = new Map<string, readonly string[]>()
   let files = 0
   await readTar(bytes, ({ path, size }) => {
@@ -57,18 +57,18 @@ export async function imagesIn(
     if (!manifests.has(blob) || size > MOST_MANIFEST_BYTES) return undefined
     return text => parts.set(blob, partsOf(text))
   })
-  const lacks = (digest: string, seen: readonly string[] = []): string | undefined => {
+  const findMissingBlob = (digest: string, visited: readonly string[] = []): string | undefined => {
     if (!blobs.has(digest)) return digest
-    if (seen.includes(digest)) return undefined
+    if (visited.includes(digest)) return undefined
     for (const part of parts.get(digest) ?? []) {
-      const missing = lacks(part, [...seen, digest])
+      const missing = findMissingBlob(part, [...visited, digest])
       if (missing !== undefined) return missing
     }
     return undefined
   }
   const broken = tags.flatMap(({ folder, name, repository, digest }) => {
     if (incomplete.has(folder)) return []
-    const missing = revisions.has(`${repository}@${digest}`) ? lacks(digest) : digest
+    const missing = revisions.has(`${repository}@${digest}`) ? findMissingBlob(digest) : digest
     return missing === undefined ? [] : [`${name} lacks sha256:${missing}`]
   })
   const more = broken.length > MOST_NAMED ? `, and ${String(broken.length - MOST_NAMED)} more` : ''
@@ -86,11 +86,11 @@ export async function imagesIn(
 interface Part {
   readonly digest?: unknown
   readonly blobSum?: unknown
-  /** Where it is had from instead: such layers are on no registry. */
+  /** Set for foreign layers, which are downloaded from these URLs and not stored in the registry. */
   readonly urls?: unknown
 }
 
-/** What a manifest, a list of manifests, or a manifest of the first schema names. */
+/** Returns the digests referenced by a manifest, a manifest list or a schema 1 manifest. */
 function partsOf(text: string): readonly string[] {
   let manifest: { readonly [key: string]: unknown }
   try {
@@ -98,11 +98,11 @@ function partsOf(text: string): readonly string[] {
   } catch {
     return []
   }
-  const all = ['config', 'layers', 'manifests', 'fsLayers'].flatMap(
+  const descriptors = ['config', 'layers', 'manifests', 'fsLayers'].flatMap(
     key => (manifest[key] ?? []) as Part | readonly Part[],
   )
-  return all.flatMap(({ digest, blobSum, urls }) => {
-    const named = digest ?? blobSum
-    return typeof named === 'string' && urls === undefined ? [named.replace(/^sha256:/, '')] : []
+  return descriptors.flatMap(({ digest, blobSum, urls }) => {
+    const reference = digest ?? blobSum
+    return typeof reference === 'string' && urls === undefined ? [reference.replace(/^sha256:/, '')] : []
   })
 }

@@ -4,34 +4,33 @@ import type { Store } from './store.ts'
 import type { Sessions } from './world.ts'
 
 /**
- * The same sessions, whose effects leave only once all that was journalled before them is on disk. So intents of many hosts wait for the disk
- * together, and none can be forgotten.
- * @param settled see Journal
+ * Wraps sessions so that each effect waits until the journal is on disk. Effects on many hosts share one fsync.
+ * @param settled the journal's `settled` method
  */
-export function intentFirst(sessions: Sessions, settled: () => Promise<void>): Sessions {
+export function intentFirst(sessions: Sessions, syncJournal: () => Promise<void>): Sessions {
   return {
     async to(name) {
-      return guardEffects(await sessions.to(name), { before: settled })
+      return guardEffects(await sessions.to(name), { before: syncJournal })
     },
     closeAll: () => sessions.closeAll(),
   }
 }
 
-/** The same for a store, which need not lie on a host. */
-export function intentFirstStore(store: Store, settled: () => Promise<void>): Store {
+/** Wraps a backup store so that each upload waits until the journal is on disk. */
+export function intentFirstStore(store: Store, syncJournal: () => Promise<void>): Store {
   return {
     ...store,
     async put(name, bytes, expected) {
-      await settled()
+      await syncJournal()
       return store.put(name, bytes, expected)
     },
   }
 }
 
-/** The same for copying images between registries. */
-export function intentFirstCopy(copyImages: CopyImages, settled: () => Promise<void>): CopyImages {
-  return async (what, options) => {
-    await settled()
-    return copyImages(what, options)
+/** Wraps image copying so that each copy waits until the journal is on disk. */
+export function intentFirstCopy(copyImages: CopyImages, syncJournal: () => Promise<void>): CopyImages {
+  return async (request, options) => {
+    await syncJournal()
+    return copyImages(request, options)
   }
 }

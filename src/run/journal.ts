@@ -15,27 +15,27 @@ import { dirname } from 'node:path'
 import type { HostName, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 
-/** The disk under a journal takes nothing any more: no fault of the run, and none of ours. */
+/** The journal cannot be written, for example because the disk is full. */
 export class Unwritable extends Error {
   override readonly name = 'Unwritable'
 }
 
-/** Not one view among others: it is written first, and when it cannot be written the run stops. */
+/** Write-ahead log of a run. The run stops if the journal cannot be written. */
 export interface Journal {
   /**
-   * On disk when it returns, for all that an effect follows from or that tells of one (unless it is awaited, see `openJournal`). What only says what was seen (host output,
-   * a goal that held already) goes along with the next such record, or within a moment. Answers the bytes, for copies.
-   * @throws when it, or what went before it, cannot be written
+   * Appends an event and returns its bytes for replication. Events about effects are synced to disk before the call
+   * returns, unless the journal defers syncs (see `openJournal`). Other events are buffered briefly.
+   * @throws if this or an earlier record cannot be written
    */
   append(event: Event): Uint8Array
-  /** Resolves when all that was appended so far is on disk. Who asks in the same moment waits for the disk together. @throws as `append` */
+  /** Resolves when all appended events are on disk. Concurrent callers share one fsync. */
   settled(): Promise<void>
   close(): void
 }
 
 /**
- * Were it lost, a resume would ask again and find the same. Before an effect leaves, its own intent is written, and waited for. So it is with what
- * became of steps that were sent ahead: the hosts know it, under the names that are on disk.
+ * True if the event need not be synced, because a resume could recover the information from the hosts. The intent of
+ * an effect is always synced in a separate record.
  */
 function tellsNoEffect(event: Event): boolean {
   return (
@@ -47,17 +47,17 @@ function tellsNoEffect(event: Event): boolean {
   )
 }
 
-/** A journal read back. */
+/** Contents of a journal that was read from disk. */
 export interface Past {
   readonly events: readonly Event[]
-  /** Set when the last line was torn (the controller died while writing it) and left out. */
+  /** Warning that an incomplete last line was ignored (the controller died while writing). */
   readonly note?: string
-  /** Bytes that hold whole records. */
+  /** Length in bytes of the complete records. */
   readonly bytes: number
   readonly last: string
 }
 
-/** What waits for no disk is written together: by the time, and by the bytes. */
+/** Buffered records are written after this delay or at this size, whichever comes first. */
 const HELD_MS = 200
 const HELD_BYTES = 65_536
 
@@ -66,44 +66,46 @@ const NEWLINE = 10
 const SUM_BYTES = `,"sum":"${GENESIS}"}`.length
 
 /**
- * Opens a journal for appending. A torn last line behind `past` is cut off by the first record, and not before: who opens it may yet learn that
- * somebody else is writing.
- * @param isAwaited `append` does not wait for the disk: who appends an intent awaits `settled` before the effect leaves (intentFirst.ts)
+ * Opens a journal for appending. An incomplete last line is truncated only on the first write, because the caller may
+ * still discover that another process is writing.
+ * @param defersSync if true, `append` does not block, and the caller must await `settled` before each effect
  */
-export function openJournal(path: string, past?: Past, isAwaited = false): Journal {
+export function openJournal(path: string, past?: Past, defersSync = false): Journal {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
   const file = openSync(path, past ? 'r+' : 'wx', 0o600)
   if (!past) syncFolder(dirname(path))
-  let at = past?.bytes ?? 0
-  let isCut = past === undefined
+  let offset = past?.bytes ?? 0
+  let isTruncated = past === undefined
   let last = past?.last ?? GENESIS
-  let held: Buffer[] = []
-  let heldBytes = 0
+  let buffered: Buffer[] = []
+  let bufferedBytes = 0
   let timer: NodeJS.Timeout | undefined
   let broken: { readonly error: Unwritable } | undefined
   const fail = (error: unknown): Unwritable => {
-    const lost = new Unwritable(`${path} cannot be written: ${(error as Error).message}`, { cause: error })
-    broken = { error: lost }
-    return lost
+    const unwritable = new Unwritable(`${path} cannot be written: ${(error as Error).message}`, {
+      cause: error,
+    })
+    broken = { error: unwritable }
+    return unwritable
   }
   const write = (): void => {
     clearTimeout(timer)
     timer = undefined
     if (broken !== undefined) throw broken.error
-    if (held.length === 0) return
-    const bytes = Buffer.concat(held)
-    held = []
-    heldBytes = 0
+    if (buffered.length === 0) return
+    const bytes = Buffer.concat(buffered)
+    buffered = []
+    bufferedBytes = 0
     try {
-      if (!isCut) cutTorn(file, at)
-      isCut = true
-      const written = writeSync(file, bytes, 0, bytes.length, at)
+      if (!isTruncated) cutTorn(file, offset)
+      isTruncated = true
+      const written = writeSync(file, bytes, 0, bytes.length, offset)
       if (written !== bytes.length)
         throw new Error(`only ${written} of ${bytes.length} bytes were taken: is the disk full?`)
     } catch (error) {
       throw fail(error)
     }
-    at += bytes.length
+    offset += bytes.length
     isDirty = true
   }
   const syncNow = (): void => {
@@ -113,7 +115,7 @@ export function openJournal(path: string, past?: Past, isAwaited = false): Journ
       throw fail(error)
     }
   }
-  /** Something was written, and not waited for since. */
+  /** True if data was written since the last fsync. */
   let isDirty = false
   let syncing: Promise<void> | undefined
   let nextSync: Promise<void> | undefined
@@ -129,42 +131,45 @@ export function openJournal(path: string, past?: Past, isAwaited = false): Journ
       })
     })
   }
-  const over = (): void => {
+  const onSyncEnded = (): void => {
     syncing = undefined
   }
   const settled = (): Promise<void> =>
     (nextSync ??= (syncing ?? Promise.resolve()).then(() => {
-      const mine = sync()
-      // Whoever waits for it is told; the next record finds the journal broken.
-      syncing = mine.then(over, over)
-      return mine
+      const currentSync = sync()
+      // On failure, the callers of settled() get the error and the next append throws.
+      syncing = currentSync.then(onSyncEnded, onSyncEnded)
+      return currentSync
     }))
   const writeSoon = (): void => {
     try {
       write()
     } catch {
-      // Told by the next record, which finds it broken.
+      // The next append throws this error.
     }
   }
-  /** Steps whose intent went to disk together: what becomes of each of them goes along with the next record that waits for the disk. */
-  const ahead = new Map<HostName, ReadonlySet<StepId>>()
-  const isAhead = (event: Event): boolean =>
-    'step' in event && [...ahead.values()].some(steps => steps.has(event.step))
+  /**
+   * Steps of each host's current batch. Their intent is already on disk, so their results need no fsync of their own.
+   */
+  const batchedSteps = new Map<HostName, ReadonlySet<StepId>>()
+  const isBatched = (event: Event): boolean =>
+    'step' in event && [...batchedSteps.values()].some(steps => steps.has(event.step))
   return {
     append(event) {
       const body = JSON.stringify({ ...event, prev: last })
       const sum = sha256(body)
       const line = Buffer.from(`${body.slice(0, -1)},"sum":"${sum}"}\n`)
-      held.push(line)
-      heldBytes += line.length
+      buffered.push(line)
+      bufferedBytes += line.length
       last = sum
-      if (event.kind === 'sent-ahead') ahead.set(event.host, new Set(event.steps.map(({ step }) => step)))
-      if (event.kind === 'came-back') ahead.delete(event.host)
-      const waits = !tellsNoEffect(event) && (event.kind === 'step-failed' || !isAhead(event))
-      if (waits && isAwaited && broken === undefined) settled().catch(() => undefined)
-      else if (waits || heldBytes > HELD_BYTES || broken !== undefined) write()
+      if (event.kind === 'sent-ahead')
+        batchedSteps.set(event.host, new Set(event.steps.map(({ step }) => step)))
+      if (event.kind === 'came-back') batchedSteps.delete(event.host)
+      const needsSync = !tellsNoEffect(event) && (event.kind === 'step-failed' || !isBatched(event))
+      if (needsSync && defersSync && broken === undefined) settled().catch(() => undefined)
+      else if (needsSync || bufferedBytes > HELD_BYTES || broken !== undefined) write()
       else timer ??= setTimeout(writeSoon, HELD_MS).unref()
-      if (waits && !isAwaited) syncNow()
+      if (needsSync && !defersSync) syncNow()
       return line
     },
     settled,
@@ -180,7 +185,7 @@ export function openJournal(path: string, past?: Past, isAwaited = false): Journ
   }
 }
 
-/** @throws Error when what stands behind these bytes is more than a torn line */
+/** Truncates an incomplete last line. @throws Error if complete records were appended since the journal was read */
 function cutTorn(file: number, bytes: number): void {
   const rest = Buffer.alloc(Math.max(0, fstatSync(file).size - bytes))
   if (rest.length === 0) return
@@ -190,8 +195,8 @@ function cutTorn(file: number, bytes: number): void {
 }
 
 /**
- * Reads a journal and checks its chain.
- * @throws Error naming the line when a record is not JSON (other than a torn last one) or was changed after it was written
+ * Reads a journal and verifies its hash chain. An incomplete last line is ignored.
+ * @throws Error with the line number if a record is malformed or was modified
  */
 export function readJournal(path: string): Past {
   const file = readFileSync(path)
@@ -220,25 +225,25 @@ interface Stored {
   readonly sum: string
 }
 
-/** One line: the event, the sum of the record before, and at the end the record's own sum, so that the last one is covered too. */
+/** Parses one line: the event, the previous record's checksum, and the record's own checksum. */
 function parse(line: Buffer, where: string): Stored {
   const sumAt = line.length - SUM_BYTES
   const body = Buffer.concat([line.subarray(0, Math.max(sumAt, 0)), Buffer.from('}')])
-  const found = /^,"sum":"([0-9a-f]{64})"}$/.exec(line.subarray(Math.max(sumAt, 0)).toString('latin1'))
-  const sum = found?.[1]
+  const match = /^,"sum":"([0-9a-f]{64})"}$/.exec(line.subarray(Math.max(sumAt, 0)).toString('latin1'))
+  const sum = match?.[1]
   if (sum === undefined) throw new Error(`${where}: not a journal record`)
   if (sha256(body) !== sum) throw new Error(`${where}: this record was changed after it was written`)
   const { prev, ...event } = JSON.parse(body.toString('utf8')) as Event & { readonly prev: string }
-  return { event: event, prev, sum }
+  return { event, prev, sum }
 }
 
-/** Without it the file's name may be gone after a power cut, however safe its bytes are. */
+/** Syncs a directory, so that the entry of a new file survives a power loss. */
 function syncFolder(path: string): void {
   const folder = openSync(path, 'r')
   try {
     fsyncSync(folder)
   } catch (error) {
-    // Shares of other machines may know no such thing for folders (SMB, VirtualBox): nothing safer can be had there.
+    // Some network file systems (SMB, VirtualBox shared folders) cannot sync directories.
     if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error
   } finally {
     closeSync(folder)

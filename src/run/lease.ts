@@ -13,73 +13,75 @@ import {
 } from './leaseState.ts'
 import { type Clock, passedMs, type Sessions } from './world.ts'
 
-/** Leases on all hosts of a run. */
+/** The leases that a run holds on all its hosts. */
 export interface Lease {
   readonly fences: ReadonlyMap<HostName, Fence>
-  /** Hosts whose lease came to us from an earlier part of the same run, with nobody and no restart in between. */
+  /** Hosts whose lease passed directly from an earlier part of this run, with no other holder or reboot in between. */
   readonly continued: ReadonlySet<HostName>
-  /** Tells every host that we live. Answers the host that is no longer ours; a host that cannot be reached is no answer. */
+  /** Sends a heartbeat to every host. Returns a host whose lease was lost, if any. Unreachable hosts are ignored. */
   beat(): Promise<HostName | undefined>
-  /** Ends all of them. */
   end(how: Ending, audit: object): Promise<Ended>
 }
 
 export interface Ended {
-  /** Hosts that could not be told: there the lease goes stale by itself. */
+  /** Hosts on which the lease could not be ended. The lease expires there by itself. */
   readonly untold: readonly HostName[]
-  /** Hosts that somebody else had taken by then. */
+  /** Hosts that another controller had already taken over. */
   readonly lost: readonly HostName[]
 }
 
-/** Who held the hosts at some time. */
+/** Snapshot of the hosts' leases. */
 export interface LeasesBefore {
-  /** By the run's clock. */
+  /** Time of the snapshot, by the run's clock. */
   readonly atMs: number
   readonly leases: ReadonlyMap<HostName, LeaseSeen>
 }
 
 export interface TakeOptions {
   readonly nonce: string
-  /** Runs that we go on with or wind up: their interrupted leases are ours to take. */
+  /** Ids of the runs being resumed or rolled back. Their interrupted leases may be taken over. */
   readonly continues: readonly string[]
-  /** True when this holder's process is known to be no more. */
+  /** True if the holder's process is known to have exited. */
   readonly isGone: (holder: Holder) => boolean
-  /** True when this freeze does not keep us off. */
+  /** True if this run is allowed despite the freeze. */
   readonly mayPass?: (freeze: Holder) => boolean
-  /** What we pass does not hold again afterwards. */
+  /** Lifts the freeze permanently, instead of restoring it after the run. */
   readonly thaws?: true
-  /** For so long a lease that others hold is waited for. */
+  /** How long to wait for a lease that another controller holds. */
   readonly waitSeconds: number
   readonly onWait: (blocked: HostLease) => void
   readonly clock: Clock
   readonly signal?: AbortSignal
-  /** What hosts said before: then they need not be asked who holds them. */
+  /** An earlier snapshot of the leases, which saves one round trip. */
   readonly before?: LeasesBefore
-  /** Told of hosts that may count as held though not all could be had: nobody heard whether they took the lease, or gave it back. */
+  /**
+   * Called after a failed attempt with the hosts that may still be locked, because they did not confirm the request.
+   */
   readonly onUnsure?: (hosts: readonly HostName[]) => void
 }
 
 export type Taken =
   | {
       readonly lease: Lease
-      /** Nobody held any of them since `before`. */
+      /** True if no other controller has held any of the hosts since the `before` snapshot. */
       readonly untouched: boolean
     }
   | { readonly blocked: HostLease }
 
 const RETRY_MS = 2_000
-/** Who has reached for all hosts and lost one steps back within this time, on any line that is one. */
+/** Time within which a competing controller releases its leases after failing to get all of them. */
 const STEP_BACK_MS = 2_000
 const LOOK_MS = 100
-/** Well below the age at which hosts forget jobs. */
+/** Maximum lease age at which a host certainly still has its job records. */
 const REMEMBERED_SECONDS = 30 * 86_400
 
 /**
- * Takes the lease on every host, all or none.
+ * Acquires the lease on all hosts or on none.
  *
- * First on all at once. Where others reach for some of them in the same moment, all step back, and go on in the order of the names: then
- * at least one gets all of its own. Until it is clear who that is nobody gives up for a lease that may be given back at once.
- * @throws Unreachable, after giving back what was taken
+ * The first attempt asks all hosts in parallel. If controllers collide, each releases its leases and retries host by
+ * host in name order, so at least one controller succeeds. A lease that a competitor is about to release does not
+ * count as blocking.
+ * @throws Unreachable, after releasing the leases already taken
  */
 export async function takeLease(
   hosts: readonly HostName[],
@@ -90,19 +92,19 @@ export async function takeLease(
   const { clock, waitSeconds, onWait, signal } = options
   const untilMs = passedMs(clock) + waitSeconds * 1000
   const sorted = [...hosts].sort()
-  let known = freeBefore(sorted, options)
-  let hasReached = false
+  let snapshot = freeBefore(sorted, options)
+  let hasCollided = false
   for (;;) {
-    const looks = known ?? (await standingsOf(sorted, sessions))
-    let blocked = looks.find(one => !mayTake(one, options))
+    const leases = snapshot ?? (await standingsOf(sorted, sessions))
+    let blocked = leases.find(state => !mayTake(state, options))
     if (blocked === undefined) {
-      const taken = await reach(looks, hasReached, sessions, holder, options)
-      if ('lease' in taken) return { ...taken, untouched: taken.untouched && known !== undefined }
+      const taken = await reach(leases, hasCollided, sessions, holder, options)
+      if ('lease' in taken) return { ...taken, untouched: taken.untouched && snapshot !== undefined }
       blocked = taken.blocked
-      hasReached = true
+      hasCollided = true
     }
-    known = undefined
-    if (hasReached && (await stepsBack(blocked, sessions, clock))) continue
+    snapshot = undefined
+    if (hasCollided && (await stepsBack(blocked, sessions, clock))) continue
     if (blocked.state === 'interrupted' || passedMs(clock) >= untilMs || signal?.aborted === true)
       return { blocked }
     onWait(blocked)
@@ -111,22 +113,22 @@ export async function takeLease(
 }
 
 async function standingsOf(hosts: readonly HostName[], sessions: Sessions): Promise<readonly HostLease[]> {
-  const { seen, unreachable } = await leaseStates(hosts, sessions)
-  const [lost] = unreachable
-  if (lost) throw lost
-  return seen
+  const { seen: states, unreachable } = await leaseStates(hosts, sessions)
+  const [firstError] = unreachable
+  if (firstError) throw firstError
+  return states
 }
 
-/** What was seen before, where it was seen of all hosts and all could be taken. */
+/** Returns the leases from the earlier snapshot, if the snapshot covers all hosts and all of them can be acquired. */
 function freeBefore(hosts: readonly HostName[], options: TakeOptions): readonly HostLease[] | undefined {
-  const seen = hosts.flatMap(host => {
+  const states = hosts.flatMap(host => {
     const lease = options.before?.leases.get(host)
     return lease === undefined ? [] : [leaseState(host, lease)]
   })
-  return seen.length === hosts.length && seen.every(one => mayTake(one, options)) ? seen : undefined
+  return states.length === hosts.length && states.every(state => mayTake(state, options)) ? states : undefined
 }
 
-/** True when this holder is gone, or turns out to be one that steps back; false when it stays, or was at work and came to its end. */
+/** True if the competing holder is gone or withdraws shortly. False if the holder keeps the lease or finishes a run. */
 async function stepsBack(
   { host, epoch, state, ageSeconds = 0 }: HostLease,
   sessions: Sessions,
@@ -145,7 +147,7 @@ async function stepsBack(
 }
 
 async function reach(
-  looks: readonly HostLease[],
+  leases: readonly HostLease[],
   isInOrder: boolean,
   sessions: Sessions,
   holder: Holder,
@@ -154,10 +156,10 @@ async function reach(
   const { nonce } = options
   const fences = new Map<HostName, Fence>()
   const continued = new Set<HostName>()
-  /** Whose runs are not over that had the hosts before. */
-  const open = new Map<HostName, Holder>()
+  /** Previous holders whose runs are unfinished. */
+  const unfinishedRuns = new Map<HostName, Holder>()
   const unsure = new Set<HostName>()
-  /** Hosts that are frozen again when we are done. */
+  /** Freezes to restore when this run releases its hosts. */
   const freezes = new Map<HostName, Frozen>()
   const audit = JSON.stringify({
     at: holder.since,
@@ -165,10 +167,10 @@ async function reach(
     did: holder.state === 'frozen' ? 'froze' : 'began',
   })
   let untouched = true
-  /** Answers who has it in our place. */
-  const take = async (look: HostLease): Promise<HostLease | undefined> => {
-    const { host, epoch, state, holder: before, ageSeconds, since } = look
-    const freeze = options.thaws ? undefined : freezeOf(look)
+  /** Tries to take one host's lease. Returns the blocking lease on failure. */
+  const take = async (current: HostLease): Promise<HostLease | undefined> => {
+    const { host, epoch, state, holder: before, ageSeconds, since } = current
+    const freeze = options.thaws ? undefined : freezeOf(current)
     if (freeze !== undefined) freezes.set(host, { freeze, fromMs: passedMs(options.clock) })
     const record = JSON.stringify({ ...holder, ...(freeze && { frozen: freeze }) })
     unsure.add(host)
@@ -183,13 +185,13 @@ async function reach(
       )
     if (seen.nonce !== nonce || seen.ended !== undefined) {
       untouched = false
-      // Somebody came since we looked, and may be gone again: what is left of that decides.
+      // Another controller took the lease in the meantime. Retry if that controller has already released it.
       const now = leaseState(host, seen)
       return now.epoch !== epoch && mayTake(now, options) ? take(now) : now
     }
     fences.set(host, { epoch: seen.epoch, nonce })
     if (state === 'free' || before === undefined) return undefined
-    open.set(host, state === 'frozen' && freeze !== undefined ? freeze : before)
+    unfinishedRuns.set(host, state === 'frozen' && freeze !== undefined ? freeze : before)
     if (before.run === holder.run && !since && (ageSeconds ?? Infinity) < REMEMBERED_SECONDS)
       continued.add(host)
     return undefined
@@ -198,13 +200,13 @@ async function reach(
   let blocked: HostLease | undefined
   let error: unknown
   if (isInOrder) {
-    for (const look of looks) {
-      blocked = await take(look).catch((thrown: unknown) => void (error = thrown))
+    for (const current of leases) {
+      blocked = await take(current).catch((thrown: unknown) => void (error = thrown))
       if (blocked !== undefined || error !== undefined) break
     }
   } else {
-    const ends = await Promise.allSettled(looks.map(take))
-    for (const end of ends)
+    const results = await Promise.allSettled(leases.map(take))
+    for (const end of results)
       if (end.status === 'rejected') error ??= end.reason
       else blocked ??= end.value
   }
@@ -212,7 +214,7 @@ async function reach(
   const steppedBack = { at: holder.since, ...auditFields(holder), did: 'stepped back' }
   await Promise.all(
     [...fences].map(async ([host, fence]) => {
-      const before = open.get(host)
+      const before = unfinishedRuns.get(host)
       const how: Ending = {
         ...{ how: 'withdrawn', at: holder.since, who: holder.who },
         ...(before && { before }),
@@ -228,11 +230,11 @@ async function reach(
 
 interface Frozen {
   readonly freeze: Holder
-  /** When the time that is left of it was told, by the run's clock. */
+  /** Time at which the freeze's remaining duration was read, by the run's clock. */
   readonly fromMs: number
 }
 
-/** The freeze that is on a host, or that the run there was let through, with the time that is left of it. */
+/** Returns the freeze that is active on a host or suspended for the current holder, with its remaining duration. */
 function freezeOf({ state, holder, leftSeconds, ageSeconds = 0 }: HostLease): Holder | undefined {
   if (state === 'frozen' && holder !== undefined)
     return { ...holder, ...(leftSeconds !== undefined && { ttlSeconds: leftSeconds }) }
@@ -266,7 +268,7 @@ function leaseOn(
     async beat() {
       const lost = await Promise.all(
         [...fences].map(async ([host, { epoch, nonce }]) => {
-          // A host that is slow to answer is not asked again before it has.
+          // Skip a host that has not answered the previous heartbeat yet.
           if (beating.has(host)) return undefined
           beating.add(host)
           try {
@@ -283,7 +285,10 @@ function leaseOn(
       return lost.find(host => host !== undefined)
     },
     async end(how, audit) {
-      /** A run that is left has its freeze in what it says of itself. */
+      /**
+       * Builds the end record. A normal release restores the suspended freeze; an unfinished run's holder record
+       * keeps it.
+       */
       const recordFor = (host: HostName): string => {
         const frozen = how.how === 'released' ? under?.freezes.get(host) : undefined
         if (under === undefined || frozen === undefined) return JSON.stringify(how)
@@ -299,7 +304,7 @@ function leaseOn(
           try {
             const seen = await askLease(host, sessions, { verb: 'end', epoch, record, audit: line })
             if (seen.trouble !== undefined) untold.push(host)
-            // After a message that went twice, a later lease may be of one that came when ours was over.
+            // If the request was resent, a newer lease may have been taken legitimately after the first request.
             else if (seen.epoch === epoch ? seen.ended !== record : seen.again !== true) lost.push(host)
           } catch (error) {
             if (!(error instanceof Unreachable)) throw error
@@ -312,7 +317,7 @@ function leaseOn(
   }
 }
 
-/** Ends whatever lease a host has, whoever holds it. */
+/** Ends a host's lease, regardless of its holder. */
 export async function endLease(
   { host, epoch }: HostLease,
   sessions: Sessions,
@@ -327,7 +332,7 @@ export async function endLease(
   })
 }
 
-/** The same sessions, whose effects begin only while the lease is ours. */
+/** Wraps sessions so that hosts reject effects once this run has lost its lease. */
 export function fenced(sessions: Sessions, { fences }: Pick<Lease, 'fences'>): Sessions {
   return {
     async to(name) {

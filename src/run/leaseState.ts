@@ -3,70 +3,69 @@ import { Unreachable } from '../hosts/session.ts'
 import type { Digest, HostName } from '../plan/step.ts'
 import type { Sessions } from './world.ts'
 
-/** What the holder of a lease says of itself. Nothing in it is secret, and nothing in it is compared with another clock. */
+/** Describes the holder of a lease. Stored on the hosts, so it contains no secrets. */
 export interface Holder {
-  /** Of a frozen host: nobody shall change it, and no run does. */
+  /** 'frozen' blocks changes to the host without a run being active. */
   readonly state: 'held' | 'frozen'
-  /** The run's id; '' when frozen. */
+  /** Id of the run. Empty for a freeze. */
   readonly run: string
-  /** It is a drill's id: runs and drills are gone on with by different commands. */
+  /** Set if `run` is the id of a drill, which is resumed with a different command. */
   readonly drill?: true
-  /** It makes a backup: once that is done all is as it was before. */
+  /** Set if the run makes a backup, which leaves the hosts unchanged once it completes. */
   readonly backup?: true
   readonly plan: Digest
   readonly name: string
   readonly who: string
-  /** The machine the controller runs on. */
+  /** Name of the machine that the controller runs on. */
   readonly from: string
-  /** Where to look at it, when a CI system runs it. */
+  /** Link to the CI job, if a CI system started the run. */
   readonly ci?: string
-  /** Tells the controller's process among all: the machine's boot and process table, and the process there. */
+  /** Identifies the controller's process. `table` identifies the machine's boot and PID namespace. */
   readonly process: { readonly table: string; readonly pid: number }
-  /** RFC 3339, by the holder's clock: to show, not to compare. */
+  /** Start time in RFC 3339. For display only, because the holder's clock may differ from other clocks. */
   readonly since: string
   readonly reason?: string
   readonly ttlSeconds?: number
-  /** What may go on while the host is frozen. */
+  /** Operations that are allowed during the freeze. */
   readonly allows?: readonly string[]
-  /** The freeze that this run was let through, with the time that was left of it: it is in force again when the run is over. */
+  /** The freeze that is suspended for this run, with its remaining duration. The freeze is restored after the run. */
   readonly frozen?: Holder
 }
 
-/** How a lease ended; stands beside it until the next one. */
+/** Record of how a lease ended. The host keeps the record until the next lease. */
 export interface Ending {
   /**
-   * 'left': its run is not over, and nobody shall begin another one before it is. 'withdrawn': it was given back at once, since another
-   * host could not be had.
+   * 'left': the run is unfinished and blocks other runs.
+   * 'withdrawn': the lease was released immediately, because another host could not be locked.
    */
   readonly how: 'released' | 'left' | 'broken' | 'withdrawn'
-  /** Whose run was not over when it was taken, and is not, or who had frozen the host. It keeps others off as before. */
+  /** An earlier unfinished run or freeze, which blocks other runs again now that this lease has ended. */
   readonly before?: Holder
   readonly at: string
   readonly who: string
   readonly reason?: string
 }
 
-/** One host's lease as a controller sees it. */
 export interface HostLease {
   readonly host: HostName
-  /** 'interrupted': its holder is gone and its run is not over. */
+  /** 'interrupted' means that the holder is gone and its run is unfinished. */
   readonly state: 'free' | 'held' | 'interrupted' | 'frozen'
   readonly holder?: Holder
   readonly epoch: number
   readonly ageSeconds?: number
-  /** Of one that is frozen for a time: how long it still is. */
+  /** Remaining duration of a time-limited freeze. */
   readonly leftSeconds?: number
-  /** Somebody took the host since the holder had it, and gave it back: whether it was started anew before that is not known any more. */
+  /** Set if another controller held the host after `holder`. A reboot before that can no longer be detected. */
   readonly since?: true
 }
 
-/** A holder that gave no sign for so long, by the target's clock, is taken for gone. */
+/** A holder counts as gone after this long without a heartbeat, measured by the host's clock. */
 export const STALE_SECONDS = 90
 
-/** What a lease means. Pure. @throws SyntaxError when it was written by something else than a runbook of ours */
+/** Interprets a host's raw lease record. @throws SyntaxError if runbook did not write the record */
 export function leaseState(host: HostName, seen: LeaseSeen): HostLease {
   const { epoch, ageSeconds } = seen
-  // A lease without a word about its holder is what a host's loss of power left of it: nobody can act under it (lease.ts).
+  // An empty record is left over from a power loss. No controller can act under such a lease.
   if (epoch === 0 || seen.record === '') return { host, state: 'free', epoch }
   const holder = JSON.parse(seen.record) as Holder
   const base = { host, holder, epoch, ...(ageSeconds !== undefined && { ageSeconds }) }
@@ -90,7 +89,7 @@ function frozenState(
   return leftSeconds < 0 ? { ...base, state: 'free' } : { ...base, state: 'frozen', leftSeconds }
 }
 
-/** Reads what every host says, changing nothing. A host that cannot be asked is named. */
+/** Reads the leases of all hosts without changing them, and lists the unreachable hosts. */
 export async function leaseStates(
   hosts: readonly HostName[],
   sessions: Sessions,
@@ -110,7 +109,7 @@ export async function leaseStates(
   return { seen: seen.flat(), unreachable }
 }
 
-/** The members of a holder that an audit line has. */
+/** Returns the holder's fields that go into the audit log. */
 export function auditFields({ who, from, ci, run, backup, plan, name, reason }: Holder): object {
   return {
     who,
@@ -126,9 +125,8 @@ export function auditFields({ who, from, ci, run, backup, plan, name, reason }: 
 
 type Act = Parameters<NonNullable<Awaited<ReturnType<Sessions['to']>>['lease']>>[0]
 
-/** Asks one host something about its lease. @throws Unreachable */
-export async function askLease(host: HostName, sessions: Sessions, what: Act): Promise<LeaseSeen> {
+export async function askLease(host: HostName, sessions: Sessions, request: Act): Promise<LeaseSeen> {
   const session = await sessions.to(host)
   if (session.lease === undefined) throw new Error(`the session with ${host} knows no leases`)
-  return session.lease(what)
+  return session.lease(request)
 }

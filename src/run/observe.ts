@@ -6,29 +6,29 @@ import type { FactRef, HostName, Json } from '../plan/step.ts'
 import { bind, type Late, Unbound } from './bind.ts'
 import type { Sessions, World } from './world.ts'
 
-/** What was seen, and the hosts that could not be asked. A question without an entry in `facts` could not be told. */
+/** Result of querying hosts. A fact that is missing from `facts` could not be determined. */
 export interface Observed {
   readonly facts: Facts
-  /** By `factKey`: why a question that was put could not be told. */
+  /** Reason why each undetermined fact could not be read, by `factKey`. */
   readonly untold: ReadonlyMap<string, string>
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
 }
 
-/** Enough for a slow vendor endpoint; a probe that takes longer is treated as "could not tell". */
+/** Long enough for a slow vendor API. A fact whose query takes longer counts as unknown. */
 const PROBE_TIMEOUT_MS = 30_000
 const MOST_SAID = 200
 
 /**
- * Asks all questions, every host's in one round trip, all hosts at once. Never throws for what a host does or says.
- * @param onLease told who held each host just before it answered
- * @param isWithin the answers go into another question, so none of these may need one itself
+ * Reads facts from all hosts in parallel, with one round trip per host. Host failures are returned, not thrown.
+ * @param onLease receives each host's lease as it was just before the host answered
+ * @param isNested true if the results are inputs to another query; nested queries cannot depend on further facts
  */
 export async function observe(
   refs: readonly FactRef[],
   world: World,
   sessions: Sessions,
   onLease?: (host: HostName, seen: LeaseSeen) => void,
-  isWithin = false,
+  isNested = false,
 ): Promise<Observed> {
   const facts = new Map<string, Json>()
   const untold = new Map<string, string>()
@@ -39,19 +39,19 @@ export async function observe(
     if (before === undefined) byHost.set(ref.host, [ref])
     else before.push(ref)
   }
-  /** Several questions may need the same answer. */
-  const lates = new Map<string, Promise<Observed>>()
+  /** Queries for late values, shared between all facts that need the same value. */
+  const lateQueries = new Map<string, Promise<Observed>>()
   const late: Late = async (ref, pick) => {
     const key = factKey(ref)
-    const asking = lates.get(key) ?? observe([ref], world, sessions, undefined, true)
-    lates.set(key, asking)
-    const seen = await asking
-    for (const [host, error] of seen.unreachable) unreachable.set(host, error)
-    return answerIn(seen, ref, pick)
+    const asking = lateQueries.get(key) ?? observe([ref], world, sessions, undefined, true)
+    lateQueries.set(key, asking)
+    const observed = await asking
+    for (const [host, error] of observed.unreachable) unreachable.set(host, error)
+    return answerIn(observed, ref, pick)
   }
   const prepare = async (ref: FactRef): Promise<readonly Question[]> => {
     try {
-      return [await questionOf(ref, world, isWithin ? noLate : late)]
+      return [await questionOf(ref, world, isNested ? noLate : late)]
     } catch (error) {
       if (!(error instanceof Unbound)) throw error
       untold.set(factKey(ref), error.message)
@@ -61,21 +61,21 @@ export async function observe(
   await Promise.all(
     [...byHost].map(async ([host, questions]) => {
       try {
-        // Before any host is heard: what it says is masked by the secrets of all questions.
-        const asked = (await Promise.all(questions.map(prepare))).flat()
-        if (asked.length === 0) return
+        // Bind all queries first, so that their secrets are registered for masking before any output arrives.
+        const queries = (await Promise.all(questions.map(prepare))).flat()
+        if (queries.length === 0) return
         const session = await sessions.to(host)
-        // Facts that ask with the very same words (two checks on one listing) share one probe.
-        const distinct = new Map(asked.map(({ words, line }) => [words, line]))
+        // Facts with an identical command (two checks on one listing) share one execution.
+        const distinct = new Map(queries.map(({ commandKey, line }) => [commandKey, line]))
         const askedMs = world.clock.now()
         const exits = await session.probe([...distinct.values()], {
           timeoutMs: PROBE_TIMEOUT_MS,
-          ...(onLease && { onLease: (seen: LeaseSeen) => onLease(host, seen) }),
+          ...(onLease && { onLease: (observed: LeaseSeen) => onLease(host, observed) }),
         })
         const asking = { askedMs, answeredMs: world.clock.now() }
-        const byWords = new Map([...distinct.keys()].map((words, i) => [words, exits[i]]))
-        for (const { ref, key, fact, words } of asked) {
-          const exit = byWords.get(words)
+        const exitsByCommand = new Map([...distinct.keys()].map((commandKey, i) => [commandKey, exits[i]]))
+        for (const { ref, key, fact, commandKey } of queries) {
+          const exit = exitsByCommand.get(commandKey)
           const answer =
             exit?.code === undefined ? undefined : parse(fact, { ...exit, asking }, ref.args, world)
           if (answer === undefined) {
@@ -94,47 +94,47 @@ export async function observe(
   return { facts, untold, unreachable }
 }
 
-/** The answer to a late value's question. @throws Unbound with what the host said instead */
+/** Returns the observed value of a fact. @throws UnboundValueError with the reason if the fact could not be read */
 export function answerIn({ facts, untold }: Observed, ref: FactRef, pick: string): Json | undefined {
-  const why = untold.get(factKey(ref))
-  if (why !== undefined) throw new Unbound(ref, pick, why)
+  const reason = untold.get(factKey(ref))
+  if (reason !== undefined) throw new Unbound(ref, pick, reason)
   return facts.get(factKey(ref))
 }
 
-/** A question as it goes to a host. */
+/** A fact query whose command is ready to be sent. */
 export interface Question {
   readonly ref: FactRef
   readonly key: string
   readonly fact: Fact
   readonly line: Line
-  /** The line as text, equal for equal lines. */
-  readonly words: string
+  /** The serialized command, used to detect duplicates. */
+  readonly commandKey: string
 }
 
-/** Polling asks the same few questions over and over, and what they are bound to does not change within a run. */
+/** Cache of bound queries. Polling repeats the same queries, and their references do not change during a run. */
 const prepared = new WeakMap<World, Map<string, Question>>()
 
-/** A question bound, as it goes to its host. @throws Unbound when it has a late value that cannot be had */
+/** Builds the command that reads a fact. @throws UnboundValueError if a late value is unavailable */
 export async function questionOf(ref: FactRef, world: World, late: Late = noLate): Promise<Question> {
   const key = factKey(ref)
-  let known = prepared.get(world)
-  if (!known) prepared.set(world, (known = new Map<string, Question>()))
-  const before = known.get(key)
-  if (before) return before
+  let cache = prepared.get(world)
+  if (!cache) prepared.set(world, (cache = new Map<string, Question>()))
+  const cached = cache.get(key)
+  if (cached) return cached
   const fact = factOf(ref, world)
-  const lates: FactRef[] = []
+  const lateRefs: FactRef[] = []
   const bound = await bind(fact.probe(ref.args), world, (other, pick) => {
-    lates.push(other)
+    lateRefs.push(other)
     return late(other, pick)
   })
   const line: Line = fact.quick ? { ...bound, quick: true } : bound
-  const question = { ref, key, fact, line, words: JSON.stringify(line) }
-  // A late value is read anew each time.
-  if (lates.length === 0) known.set(key, question)
+  const question = { ref, key, fact, line, commandKey: JSON.stringify(line) }
+  // Do not cache a query with late values, which must be read again each time.
+  if (lateRefs.length === 0) cache.set(key, question)
   return question
 }
 
-/** A parser that throws met output it was not made for: it could not tell. */
+/** Parses a command's output into a fact value. Returns undefined (unknown) if the parser throws. */
 export function parse(
   fact: Fact,
   exit: Exit,
@@ -148,16 +148,16 @@ export function parse(
   }
 }
 
-/** What a question ended with, short enough for one line of a failure. Masked before it is cut, since nobody knows half a secret again. */
+/** Summarizes a failed query in one line. Masks before truncating, because a partial secret would not be recognized. */
 function why(exit: Exit | undefined, { redact }: World): string {
-  const said = [exit?.stderr, exit?.stdout]
+  const output = [exit?.stderr, exit?.stdout]
     .map(text => text?.trim())
     .find(text => text !== undefined && text !== '')
-  const last =
-    said === undefined ? 'no output' : redact.text(said.split('\n').at(-1) ?? '').slice(0, MOST_SAID)
+  const lastLine =
+    output === undefined ? 'no output' : redact.text(output.split('\n').at(-1) ?? '').slice(0, MOST_SAID)
   return exit?.code === undefined
-    ? `the question was not answered (${last})`
-    : `the question ended with ${exit.code} (${last})`
+    ? `the question was not answered (${lastLine})`
+    : `the question ended with ${exit.code} (${lastLine})`
 }
 
 function factOf(ref: FactRef, world: World): Fact {
@@ -166,7 +166,7 @@ function factOf(ref: FactRef, world: World): Fact {
   return fact
 }
 
-/** Where no fact may be asked for first. */
+/** Late-value reader for queries that must not depend on other facts. */
 export const noLate = (ref: FactRef): never => {
   throw new Error(`a probe may not depend on another fact (${ref.fact})`)
 }

@@ -1,6 +1,6 @@
 import type { Bytes } from './store.ts'
 
-/** The bytes are not what they should be. The message says what, for behind 'NAME is corrupt:'. */
+/** An archive is malformed. The message completes the sentence 'NAME is corrupt: …'. */
 export class Corrupt extends Error {}
 
 export interface TarEntry {
@@ -9,51 +9,51 @@ export interface TarEntry {
 }
 
 /**
- * Reads a tar whole and once, in constant memory.
- * @param onFile called with each file that is no folder; what it returns is called with the file's text, which is then held whole
- * @throws Corrupt when it is none
+ * Streams through a tar archive once, in constant memory.
+ * @param onFile called for each file; may return a callback to receive the file's whole text
+ * @throws CorruptArchiveError if the bytes are not a tar archive
  */
 export async function readTar(
   bytes: Bytes,
   onFile: (file: TarEntry) => ((text: string) => void) | undefined,
 ): Promise<void> {
   const { Parser } = await import('tar')
-  const failed: Error[] = []
+  const errors: Error[] = []
   const parser = new Parser({
     strict: true,
     onReadEntry(entry) {
       const path = entry.path.replace(/^\.\//, '')
-      const take = entry.type === 'Directory' ? undefined : onFile({ path, size: entry.size })
-      if (take) {
+      const onText = entry.type === 'Directory' ? undefined : onFile({ path, size: entry.size })
+      if (onText) {
         const pieces: Buffer[] = []
         entry.on('data', piece => pieces.push(piece))
         entry.on('end', () => {
-          take(Buffer.concat(pieces).toString('utf8'))
+          onText(Buffer.concat(pieces).toString('utf8'))
         })
       }
       entry.resume()
     },
   })
   parser.on('error', (error: unknown) => {
-    failed.push(error instanceof Error ? error : new Error(String(error)))
+    errors.push(error instanceof Error ? error : new Error(String(error)))
   })
-  const isBroken = (): boolean => failed.length > 0
+  const isBroken = (): boolean => errors.length > 0
   let size = 0
-  // Read on behind what cannot be understood: the digest of the whole tells more than where a reader gave up.
+  // Keep consuming the stream after a parse error, so that the caller can still compute the checksum of the whole file.
   for await (const piece of bytes) {
     size += piece.length
     const isFull =
-      failed.length === 0 && !parser.write(Buffer.from(piece.buffer, piece.byteOffset, piece.byteLength))
+      errors.length === 0 && !parser.write(Buffer.from(piece.buffer, piece.byteOffset, piece.byteLength))
     if (isFull && !isBroken())
       await new Promise<void>(resolve => {
-        const go = (): void => {
+        const proceed = (): void => {
           resolve()
         }
-        parser.once('drain', go)
-        parser.once('error', go)
+        parser.once('drain', proceed)
+        parser.once('error', proceed)
       })
   }
-  if (failed.length === 0)
+  if (errors.length === 0)
     await new Promise<void>(resolve => {
       parser.once('end', resolve)
       parser.once('error', () => {
@@ -61,7 +61,7 @@ export async function readTar(
       })
       parser.end()
     })
-  const [first] = failed
+  const [first] = errors
   if (first) throw new Corrupt(`it is no readable tar (${first.message})`)
   if (size === 0) throw new Corrupt('it is empty')
 }

@@ -1,30 +1,30 @@
 import { stripVTControlCharacters } from 'node:util'
 import type { Event } from './event.ts'
 
-/** The one choke point before anything is written or shown. */
+/** Masks secrets. All text passes through here before it is stored or displayed. */
 export interface Redact {
-  /** From now on this text is masked, plain and in the forms it takes on its way. */
+  /** Registers a secret, so that its plain and encoded forms are masked from now on. */
   add(secret: string): void
   text(text: string): string
   event(event: Event): Event
 }
 
-/** What a terminal does not show: escapes begin with one of these. Line ends stay. */
+/** Matches control and invisible characters, except tab and newline. */
 const UNSEEN = /[\u0000-\u0008\u000B-\u001F\u007F-\u009F\u00AD\u200B-\u200F\u202A-\u202E\u2060-\u2069\uFEFF]/
 
 const MASK = '‹masked›'
-/** Shorter ones would mask half of every sentence; no product here accepts a password this short. */
+/** Minimum length of a masked secret. Shorter ones would match ordinary text, and no supported product accepts them. */
 const SHORTEST = 4
-/** Of a piece of base64, which may also stand there by chance. */
+/** Minimum length of a masked base64 fragment. Shorter fragments could match by chance. */
 const SHORTEST_INSIDE = 6
 
-/** Every secret that this process has met, for the one message that no run is there to mask: why it crashed. Each with its forms. */
+/** All secrets registered in this process, with their patterns. Used to mask the crash message. */
 const met = new Map<string, Forms>()
 
-/** Sources of regular expressions, each with how much it hides. */
+/** Maps the source of each regular expression to the length of the text that it masks. */
 type Forms = ReadonlyMap<string, number>
 
-/** Masks every secret that any part of this process has met. */
+/** Masks every secret that was registered anywhere in this process. */
 export function maskAllMet(text: string): string {
   const redact = createRedact()
   for (const secret of met.keys()) redact.add(secret)
@@ -33,7 +33,7 @@ export function maskAllMet(text: string): string {
 
 export function createRedact(): Redact {
   const known = new Set<string>()
-  /** The longer one is tried first. */
+  /** Patterns of all secrets. Longer ones are matched first. */
   const forms = new Map<string, number>()
   let pattern: RegExp | undefined
   const text = (input: string): string => {
@@ -47,35 +47,36 @@ export function createRedact(): Redact {
     )
     const masked = input.replace(pattern, MASK)
     if (!UNSEEN.test(masked)) return masked
-    // Escapes can cut a secret in two; whoever takes them away would read it. Then the text is kept without them.
-    const bare = withoutUnseen(masked)
-    const again = bare.replace(pattern, MASK)
-    return again === bare ? masked : again
+    // Escape sequences can split a secret in two. If stripping them reveals a secret, return the stripped, masked text.
+    const visible = withoutUnseen(masked)
+    const remasked = visible.replace(pattern, MASK)
+    return remasked === visible ? masked : remasked
   }
-  const deep = (value: unknown): unknown => {
+  const maskValue = (value: unknown): unknown => {
     if (typeof value === 'string') return text(value)
-    if (Array.isArray(value)) return value.map(deep)
-    return isObject(value) ? members(value, NOTHING) : value
+    if (Array.isArray(value)) return value.map(maskValue)
+    return isObject(value) ? maskFields(value, NOTHING) : value
   }
-  const members = (value: object, kept: ReadonlySet<string>): object =>
+  const maskFields = (value: object, unmaskedKeys: ReadonlySet<string>): object =>
     Object.fromEntries(
       Object.entries(value).map(([key, member]) => {
-        if (kept.has(key)) return [key, member as unknown]
-        if (kept === OF_EVENT && OF_PART.has(key) && isObject(member)) return [key, members(member, OF_EVENT)]
-        return [kept === NOTHING ? text(key) : key, deep(member)]
+        if (unmaskedKeys.has(key)) return [key, member as unknown]
+        if (unmaskedKeys === OF_EVENT && OF_PART.has(key) && isObject(member))
+          return [key, maskFields(member, OF_EVENT)]
+        return [unmaskedKeys === NOTHING ? text(key) : key, maskValue(member)]
       }),
     )
   return {
     add(secret) {
       if (known.has(secret)) return
       known.add(secret)
-      const own = met.get(secret) ?? formsOf(secret)
-      met.set(secret, own)
-      for (const [source, length] of own) forms.set(source, length)
+      const secretForms = met.get(secret) ?? formsOf(secret)
+      met.set(secret, secretForms)
+      for (const [source, length] of secretForms) forms.set(source, length)
       pattern = undefined
     },
     text,
-    event: event => (forms.size === 0 ? event : (members(event, OF_EVENT) as Event)),
+    event: event => (forms.size === 0 ? event : (maskFields(event, OF_EVENT) as Event)),
   }
 }
 
@@ -84,7 +85,7 @@ function formsOf(secret: string): Forms {
   for (const part of [secret, ...secret.split('\n')]) {
     const trimmed = part.trim()
     if (trimmed.length < SHORTEST) continue
-    // PEM fences are public; their lines in between are not.
+    // The BEGIN and END lines of a PEM block are not secret.
     if (/^-----(BEGIN|END)/.test(trimmed) && !trimmed.includes('\n')) continue
     for (const form of [part, trimmed, ...encodings(part), ...encodings(trimmed)]) {
       if (form.length >= SHORTEST) forms.set(escape(form), form.length)
@@ -96,15 +97,15 @@ function formsOf(secret: string): Forms {
 
 const NOTHING: ReadonlySet<string> = new Set()
 /**
- * Names the engine gave, which stand in the playbook for all to read. Masking them because a password happens to be 'admin' or
- * 'output' would make the journal unreadable, and hide nothing.
+ * Event fields that are never masked. They hold public identifiers, and masking them for a password such as 'admin'
+ * would make the journal unreadable.
  */
 const OF_EVENT: ReadonlySet<string> = new Set(
   'at kind run plan step steps attempt op host stream code how outcome why fact elapsedSeconds afterSeconds'.split(
     ' ',
   ),
 )
-/** Members of an event that have such names of their own. */
+/** Event fields whose nested objects contain such public identifiers too. */
 const OF_PART: ReadonlySet<string> = new Set(['failure', 'check', 'for'])
 
 function isObject(value: unknown): value is object {
@@ -116,54 +117,60 @@ function encodings(secret: string): readonly string[] {
   return [...base64s(secret), hex, hex.toUpperCase()]
 }
 
-/** In base64, alone and as part of something longer ("user:password"), where it stands at one of three offsets. */
+/**
+ * Returns the base64 forms of a secret: on its own, and at each of the three offsets in a longer text
+ * ("user:password").
+ */
 function base64s(secret: string): readonly string[] {
-  const whole = Buffer.from(secret)
-  const inside = [0, 1, 2].map(offset => {
-    const bits = (offset + whole.length) * 8
-    const padded = Buffer.concat([Buffer.alloc(offset), whole]).toString('base64')
-    // The characters at both ends also hold bits of the neighbours.
+  const bytes = Buffer.from(secret)
+  const embedded = [0, 1, 2].map(offset => {
+    const bits = (offset + bytes.length) * 8
+    const padded = Buffer.concat([Buffer.alloc(offset), bytes]).toString('base64')
+    // Drop the characters at both ends, which also encode bits of the neighbouring bytes.
     return padded.slice(Math.ceil((offset * 8) / 6), Math.floor(bits / 6))
   })
-  const alone = whole.toString('base64')
-  // As `openssl` and `base64` break it into lines.
-  const lines = alone.length > 64 ? [/.{1,64}/g, /.{1,76}/g].flatMap(width => alone.match(width) ?? []) : []
-  const safe = [...inside, ...lines].filter(form => form.length >= SHORTEST_INSIDE)
-  return [alone, alone.replace(/=+$/, ''), ...safe].flatMap(form => [
+  const standalone = bytes.toString('base64')
+  // `openssl` wraps lines at 64 characters, `base64` at 76.
+  const lines =
+    standalone.length > 64 ? [/.{1,64}/g, /.{1,76}/g].flatMap(width => standalone.match(width) ?? []) : []
+  const fragments = [...embedded, ...lines].filter(form => form.length >= SHORTEST_INSIDE)
+  return [standalone, standalone.replace(/=+$/, ''), ...fragments].flatMap(form => [
     form,
     form.replaceAll('+', '-').replaceAll('/', '_'),
   ])
 }
 
 /**
- * Programs do not agree on which characters they escape, nor how: URLs, JSON (some of it in ASCII alone, and JSON in JSON), shells, YAML,
- * Python's bytes. Any mixture is found.
+ * Builds a pattern that matches the secret under any mix of escaping: URL, JSON (ASCII-only or nested), shell, YAML
+ * and Python bytes.
  */
 function inAnyWriting(secret: string): string {
-  return Array.from(secret.matchAll(/(\\*)([^\\]?)/gu), ([, row = '', char = '']) =>
-    writingsOf(row, char),
+  return Array.from(secret.matchAll(/(\\*)([^\\]?)/gu), ([, leadingBackslashes = '', char = '']) =>
+    writingsOf(leadingBackslashes, char),
   ).join('')
 }
 
 /**
- * A character and the backslashes before it. Those are one with what escapes the character: were they apart, a search would try every way to
- * share them out.
+ * Builds the pattern for one character and its preceding backslashes. Matching them as a unit avoids exponential
+ * backtracking.
  */
-function writingsOf({ length: row }: string, char: string): string {
-  if (/^[A-Za-z0-9]?$/.test(char)) return backslashes(row) + char
+function writingsOf({ length: backslashCount }: string, char: string): string {
+  if (/^[A-Za-z0-9]?$/.test(char)) return backslashes(backslashCount) + char
   const bytes = [...Buffer.from(char)]
   const units = Array.from({ length: char.length }, (_, i) => char.charCodeAt(i))
-  const each = (prefix: string, codes: readonly number[], base: number, width: number): string =>
+  const escapeCodes = (prefix: string, codes: readonly number[], base: number, width: number): string =>
     codes.map(code => prefix + anyCase(code.toString(base).padStart(width, '0'))).join('')
-  const isOdd = bytes.some(byte => byte < 32 || byte > 126)
-  const others = [
-    each('%', bytes, 16, 2),
-    each('\\\\{1,4}u', units, 16, 4),
-    ...(isOdd ? [each('\\\\{1,2}x', bytes, 16, 2), each('\\\\{1,2}', bytes, 8, 3)] : []),
+  const isUnprintable = bytes.some(byte => byte < 32 || byte > 126)
+  const escapes = [
+    escapeCodes('%', bytes, 16, 2),
+    escapeCodes('\\\\{1,4}u', units, 16, 4),
+    ...(isUnprintable
+      ? [escapeCodes('\\\\{1,2}x', bytes, 16, 2), escapeCodes('\\\\{1,2}', bytes, 8, 3)]
+      : []),
     ...(OTHER_WRITINGS[char] ?? []),
   ]
-  const plain = `(?:\\\\{${row},${4 * row + 3}}${row === 0 ? '' : `|(?:%5[cC]){${row}}`})${escape(char)}`
-  return `(?:${plain}|${backslashes(row)}(?:${others.join('|')}))`
+  const plain = `(?:\\\\{${backslashCount},${4 * backslashCount + 3}}${backslashCount === 0 ? '' : `|(?:%5[cC]){${backslashCount}}`})${escape(char)}`
+  return `(?:${plain}|${backslashes(backslashCount)}(?:${escapes.join('|')}))`
 }
 
 function backslashes(count: number): string {

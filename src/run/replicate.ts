@@ -3,48 +3,48 @@ import { Unreachable } from '../hosts/session.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Sessions } from './world.ts'
 
-/** Copies of a run's files on hosts, so that somebody else can go on with it from another machine. */
+/** Replicates a run's files to hosts, so that the run can be resumed from another machine. */
 export interface JournalReplica {
   /**
-   * Takes note and returns at once; the bytes follow as the hosts take them. Never throws.
-   * @param leaves an effect is about to leave: what has gathered goes along, and costs no round trip of its own
+   * Queues bytes for replication and returns immediately. Never throws.
+   * @param beforeEffect true if an effect is about to be sent, so that queued bytes can share its round trip
    */
-  append(file: string, text: string | Uint8Array, leaves?: boolean): void
-  /** Waits until all hosts have all, but no longer than that. */
+  append(file: string, text: string | Uint8Array, beforeEffect?: boolean): void
+  /** Waits until all hosts are up to date, for at most `withinMs`. */
   settle(withinMs: number): Promise<void>
 }
 
 /**
- * A piece as a host keeps it: a line of its own, pressed to a quarter, so that a host far away has it soon. There `base64 -d FILE | zcat`
- * shows all of them.
+ * Encodes a chunk as one line of gzipped base64 (about a quarter of the size). `base64 -d FILE | zcat` decodes the
+ * file.
  */
 function packed(bytes: Uint8Array): Buffer {
   return Buffer.from(`${gzipSync(bytes, { level: 3 }).toString('base64')}\n`)
 }
 
-/** What is in a file that a host keeps, as far as it came whole. @throws Error when one is damaged */
-export function unpacked(kept: Buffer): Buffer {
-  const lines = kept.toString('latin1').split('\n').slice(0, -1)
+/** Decodes the complete lines of a replicated file. @throws Error if a line is damaged */
+export function unpacked(encoded: Buffer): Buffer {
+  const lines = encoded.toString('latin1').split('\n').slice(0, -1)
   return Buffer.concat(lines.map(line => gunzipSync(Buffer.from(line, 'base64'))))
 }
 
-/** How many copies there are of a run. */
+/** Number of hosts that keep a copy of a run. */
 export const COPIES = 2
-/** So much of a file goes in one message. */
+/** Maximum number of a file's bytes per message. */
 const PIECE_BYTES = 262_144
-/** So much of a file does not wait for more: it would be in the way at the run's end. */
+/** A backlog of this size is sent immediately, so that it does not delay the end of the run. */
 const MUCH_BYTES = 65_536
-/** Copies are for somebody who comes minutes later: they go along with effects, so often at most, and by themselves after so long. */
+/** Uploads accompany effects at most every PIGGYBACK_MS, and are sent on their own after FLUSH_MS. */
 const ALONG_MS = 500
 const ALONE_MS = 5_000
 const RETRY_MS = 3_000
 const MOST_FAILURES = 20
 
 /**
- * Copies as the run goes. An effect never waits for it: a host knows the jobs it was given by name, so a copy that is a little
- * behind leads a resume to the same job, and never to a second one.
- * @param sleep real time between tries
- * @param isNew no host can have anything of this run yet, so that is not asked first
+ * Starts replicating in the background. Effects never wait for replication: hosts know their jobs by name, so a
+ * resume from a slightly outdated copy attaches to the same job.
+ * @param sleep sleeps in real time between attempts
+ * @param isNew true if no host can have a copy yet, which saves checking for one
  */
 export function createReplica(
   run: string,
@@ -54,36 +54,36 @@ export function createReplica(
   isNew = false,
 ): JournalReplica {
   const files = new Map<string, Growing>()
-  const pumps = hosts.map(host => pump(host, run, files, sessions, sleep, isNew))
+  const uploaders = hosts.map(host => pump(host, run, files, sessions, sleep, isNew))
   return {
-    append(file, text, leaves = false) {
+    append(file, text, beforeEffect = false) {
       const before = files.get(file) ?? { bytes: Buffer.alloc(16_384), length: 0 }
-      const more = Buffer.from(text as string)
-      const length = before.length + more.length
-      const roomy = length <= before.bytes.length
-      const bytes = roomy ? before.bytes : Buffer.concat([before.bytes], 2 * length)
-      more.copy(bytes, before.length)
+      const appended = Buffer.from(text as string)
+      const length = before.length + appended.length
+      const hasRoom = length <= before.bytes.length
+      const bytes = hasRoom ? before.bytes : Buffer.concat([before.bytes], 2 * length)
+      appended.copy(bytes, before.length)
       files.set(file, { bytes, length })
-      for (const one of pumps) one.wake(leaves)
+      for (const uploader of uploaders) uploader.wake(beforeEffect)
     },
     async settle(withinMs) {
-      await Promise.race([Promise.all(pumps.map(one => one.idle())), sleep(withinMs)])
+      await Promise.race([Promise.all(uploaders.map(uploader => uploader.idle())), sleep(withinMs)])
     },
   }
 }
 
-/** A file so far; its bytes have room behind. */
+/** A growing file. The first `length` bytes of the buffer are in use. */
 interface Growing {
   readonly bytes: Buffer
   readonly length: number
 }
 
 interface Pump {
-  wake(leaves: boolean): void
+  wake(beforeEffect: boolean): void
   idle(): Promise<void>
 }
 
-/** Both in bytes. */
+/** Upload position: `bytes` of the local file were sent, and take up `kept` bytes on the host. */
 interface Sent {
   readonly bytes: number
   readonly kept: number
@@ -95,7 +95,10 @@ interface Part {
   readonly bytes: Buffer
 }
 
-/** Brings one host up to date: all files at once, each one message at a time but the last. */
+/**
+ * Keeps one host's copies up to date. Files are uploaded in parallel, with one message in flight per file until the
+ * final flush.
+ */
 function pump(
   host: HostName,
   run: string,
@@ -104,25 +107,24 @@ function pump(
   sleep: (ms: number) => Promise<void>,
   isNew: boolean,
 ): Pump {
-  /** As far as each file was sent, and how much the host keeps of that. */
   const sizes = new Map<string, Sent>()
-  /** Files that the host has more or less of than it should. */
-  const odd = new Set<string>()
+  /** Files whose size on the host is not the expected size. */
+  const mismatched = new Set<string>()
   let working: Promise<void> | undefined
   let failures = 0
-  const behind = (): readonly Part[] =>
+  const pendingChunks = (): readonly Part[] =>
     [...files].flatMap(([file, { bytes, length }]) => {
       const offset = sizes.get(file)?.bytes ?? 0
       if (offset >= length) return []
       return [{ file, offset, bytes: bytes.subarray(offset, Math.min(length, offset + PIECE_BYTES)) }]
     })
-  const bring = async ({ file, offset, bytes }: Part): Promise<void> => {
+  const upload = async ({ file, offset, bytes }: Part): Promise<void> => {
     const path = `${run}/${file}`
-    const isKnown = sizes.has(file) || (isNew && !odd.has(file))
+    const isKnown = sizes.has(file) || (isNew && !mismatched.has(file))
     const line = isKnown ? packed(bytes) : undefined
     const from = sizes.get(file)?.kept ?? 0
-    const whole = from + (line?.length ?? 0)
-    if (isKnown) sizes.set(file, { bytes: offset + bytes.length, kept: whole })
+    const expectedSize = from + (line?.length ?? 0)
+    if (isKnown) sizes.set(file, { bytes: offset + bytes.length, kept: expectedSize })
     try {
       const session = await sessions.to(host)
       if (session.keep === undefined) {
@@ -134,25 +136,25 @@ function pump(
         return
       }
       const size = await session.keep({ verb: 'put', path, offset: from, bytes: line })
-      const now = size === undefined ? Number.NaN : Number(Buffer.from(size).toString().trim())
+      const actualSize = size === undefined ? Number.NaN : Number(Buffer.from(size).toString().trim())
       if (size === undefined) failures = MOST_FAILURES
-      else if (now !== whole) {
+      else if (actualSize !== expectedSize) {
         failures += 1
-        doubt(file)
+        markMismatched(file)
       }
     } catch (error) {
-      doubt(file)
+      markMismatched(file)
       throw error
     }
   }
-  /** Another run of this name, or a message that came twice or not at all: what is there has to be looked at. */
-  const doubt = (file: string): void => {
-    odd.add(file)
+  /** Forces a comparison with the host's copy, after a lost or duplicated message or a clash of run ids. */
+  const markMismatched = (file: string): void => {
+    mismatched.add(file)
     sizes.delete(file)
   }
-  const bringAll = async (parts: readonly Part[]): Promise<void> => {
+  const uploadAll = async (parts: readonly Part[]): Promise<void> => {
     try {
-      await Promise.all(parts.map(bring))
+      await Promise.all(parts.map(upload))
     } catch (error) {
       if (!(error instanceof Unreachable)) failures = MOST_FAILURES
       failures += 1
@@ -160,75 +162,74 @@ function pump(
     }
   }
   const work = async (): Promise<void> => {
-    for (let parts = behind(); parts.length > 0 && failures < MOST_FAILURES; parts = behind()) {
-      await bringAll(parts)
-      if (!isLast && !isUrgent()) await gathered()
+    for (let parts = pendingChunks(); parts.length > 0 && failures < MOST_FAILURES; parts = pendingChunks()) {
+      await uploadAll(parts)
+      if (!isFinishing && !isUrgent()) await waitForMoreData()
     }
   }
-  /** A file of which the host has nothing yet goes at once, too: without any of them nobody else can go on. */
+  /** True if a file has a large backlog or was never uploaded. A resume elsewhere needs all files. */
   const isUrgent = (): boolean =>
     [...files].some(([file, { length }]) => length - (sizes.get(file)?.bytes ?? -MUCH_BYTES) >= MUCH_BYTES)
-  /** Nothing more will come. */
-  let isLast = false
-  let hurry = (): void => undefined
-  /** It is a while since something went. */
-  let isRipe = false
-  const gathered = (): Promise<void> =>
+  let isFinishing = false
+  let flush = (): void => undefined
+  /** True once enough time has passed since the last upload. */
+  let canPiggyback = false
+  const waitForMoreData = (): Promise<void> =>
     new Promise(resolve => {
-      isRipe = false
-      hurry = resolve
-      void sleep(ALONG_MS).then(() => (isRipe = true))
+      canPiggyback = false
+      flush = resolve
+      void sleep(ALONG_MS).then(() => (canPiggyback = true))
       void sleep(ALONE_MS).then(resolve)
     })
-  const wake = (leaves = false): void => {
-    if (isUrgent() || (leaves && isRipe)) hurry()
+  const wake = (beforeEffect = false): void => {
+    if (isUrgent() || (beforeEffect && canPiggyback)) flush()
     working ??= Promise.resolve()
       .then(work)
       .catch(() => undefined)
       .finally(() => {
         working = undefined
-        if (failures < MOST_FAILURES && behind().length > 0) wake()
+        if (failures < MOST_FAILURES && pendingChunks().length > 0) wake()
       })
   }
   return {
     wake,
     async idle() {
-      isLast = true
-      hurry()
-      // The rest goes right behind what is on its way.
-      if (working !== undefined) await Promise.all([working, bringAll(behind())])
+      isFinishing = true
+      flush()
+      // Send the remainder without waiting for the message in flight.
+      if (working !== undefined) await Promise.all([working, uploadAll(pendingChunks())])
       while (working !== undefined) await working
     },
   }
 }
 
 /**
- * How much of the file the host has already. A copy that is not a beginning of ours (of a part of the run that went on
- * elsewhere) is begun anew.
+ * Returns how much of the file the host already has. Resets the host's copy if the copy is not a prefix of the local
+ * file.
  */
 async function agreed(
   host: HostName,
   path: string,
-  ours: Growing | undefined,
+  local: Growing | undefined,
   sessions: Sessions,
 ): Promise<Sent> {
-  const kept = await keptBy(host, path, sessions)
+  const stored = await keptBy(host, path, sessions)
   const nothing = { bytes: 0, kept: 0 }
-  if (kept === undefined || ours === undefined) return nothing
+  if (stored === undefined || local === undefined) return nothing
   try {
-    const theirs = unpacked(kept)
-    const isWhole = kept.length === 0 || kept.at(-1) === 10
-    if (isWhole && theirs.length <= ours.length && theirs.equals(ours.bytes.subarray(0, theirs.length)))
-      return { bytes: theirs.length, kept: kept.length }
+    const remote = unpacked(stored)
+    const isWhole = stored.length === 0 || stored.at(-1) === 10
+    if (isWhole && remote.length <= local.length && remote.equals(local.bytes.subarray(0, remote.length)))
+      return { bytes: remote.length, kept: stored.length }
   } catch {
-    // Damaged: as good as another one.
+    // Reset a damaged copy too.
   }
   const session = await sessions.to(host)
   await session.keep?.({ verb: 'new', path })
   return nothing
 }
 
-/** The two hosts that keep a copy: the first two by name, of two sites where there are two. */
+/** Chooses two hosts to keep copies: the first by name, and the next one in a different site if there is one. */
 export function replicaHosts(
   hosts: readonly { readonly name: HostName; readonly site?: string }[],
 ): readonly HostName[] {
@@ -239,7 +240,10 @@ export function replicaHosts(
   return [first, elsewhere].flatMap(host => (host === undefined ? [] : [host.name])).slice(0, COPIES)
 }
 
-/** A file of a run that one host keeps; undefined when it has none. @throws Unreachable, and Error when it is damaged */
+/**
+ * Downloads and decodes a run's file from a host. Returns undefined if the host has no such file.
+ * @throws Unreachable, or Error if the file is damaged
+ */
 export async function fetchReplica(
   host: HostName,
   path: string,
@@ -249,7 +253,7 @@ export async function fetchReplica(
   return kept && unpacked(kept)
 }
 
-/** As it is there. @throws Unreachable */
+/** Downloads a replicated file without decoding it. */
 async function keptBy(host: HostName, path: string, sessions: Sessions): Promise<Buffer | undefined> {
   const session = await sessions.to(host)
   const pieces: Uint8Array[] = []
@@ -262,7 +266,7 @@ async function keptBy(host: HostName, path: string, sessions: Sessions): Promise
   }
 }
 
-/** The runs that a host has files of, the oldest first. @throws Unreachable */
+/** Lists the runs that a host has copies of, oldest first. */
 export async function listReplicas(host: HostName, sessions: Sessions): Promise<readonly string[]> {
   const session = await sessions.to(host)
   const names = Buffer.from((await session.keep?.({ verb: 'list' })) ?? '').toString()

@@ -11,30 +11,31 @@ import { shownLines } from './shown.ts'
 import { waitUntil } from './waitFor.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 
-/** How many last lines of output a failure keeps. */
+/** Number of trailing output lines that a failure keeps. */
 const LAST_LINES = 15
 
-/** Nobody can say how an op ended. */
+/** Failure of an op whose result is unknown. */
 export type Doubt = Extract<Failure, { why: 'in-doubt' }>
 
-/** Where in a step's ops we are. */
+/** Identifies the op to run within a step. */
 export interface Position {
   readonly attempt: number
   readonly op: number
-  /** The op was begun earlier and nobody knows how it ended: find out, and do not begin it again. */
+  /** True if the op was started earlier with an unknown result. Attach to its job instead of starting a new one. */
   readonly begun: boolean
-  /** Where its host would know of it and does not, it was never begun: then it may be, under its old name. */
+  /** Allows starting the op under its old job name if the host confirms that the job never started. */
   readonly mayBegin?: boolean
 }
 
 /**
- * Runs one op, with its intent on record before anything reaches a host.
- * Answers an in-doubt failure when nobody can say how it ended. @throws StepFailed and what `failureOf` knows
+ * Runs one op. The intent is recorded before anything is sent to a host.
+ * @returns an in-doubt failure if the op's result is unknown
+ * @throws StepFailed, or another error that `toFailure` converts
  */
 export async function runOp(
   step: Step,
   op: Op,
-  at: Position,
+  position: Position,
   context: StepContext,
 ): Promise<Doubt | undefined> {
   if ('await' in op) {
@@ -43,24 +44,24 @@ export async function runOp(
     return undefined
   }
   if ('ask' in op) {
-    await askPerson(step, op, at, context)
+    await askPerson(step, op, position, context)
     return undefined
   }
   if ('store' in op || 'send' in op) {
-    await transfer(step, op, at.op, context)
+    await transfer(step, op, position.op, context)
     return undefined
   }
   if ('copy' in op) {
-    await copyOp(step, op, at.op, readLateFact(context), context)
+    await copyOp(step, op, position.op, readLateFact(context), context)
     return undefined
   }
-  return runEffect(step, op, at, context)
+  return runEffect(step, op, position, context)
 }
 
 async function askPerson(
   step: Step,
   op: Extract<Op, { ask: string }>,
-  at: Position,
+  position: Position,
   context: StepContext,
 ): Promise<void> {
   const { world, record, unlessBroken } = context
@@ -70,10 +71,10 @@ async function askPerson(
       why: 'interrupted',
       host: step.host,
       detail: error.message,
-      help: 'resume where somebody can answer',
+      help: 'resume the run in a terminal, to answer the question',
     })
   })
-  record({ kind: 'answered', step: step.id, op: at.op, by: reply.by, answer: reply.answer })
+  record({ kind: 'answered', step: step.id, op: position.op, by: reply.by, answer: reply.answer })
   if (reply.answer !== false) return
   throw new StepFailed({
     why: 'interrupted',
@@ -86,15 +87,15 @@ async function askPerson(
 async function runEffect(
   step: Step,
   op: Extract<Op, { exec: Command } | { write: string }>,
-  at: Position,
+  position: Position,
   context: StepContext,
 ): Promise<Doubt | undefined> {
   const { record, world, cache } = context
   const host = op.on ?? step.host
   const shown = showOp(op)
   const session = await context.unlessBroken(context.sessions.to(host))
-  const send = 'exec' in op ? await commandOf(step, op, at, context) : await fileOf(op, context)
-  record({ kind: 'op-started', step: step.id, op: at.op, host, shown })
+  const send = 'exec' in op ? await commandOf(step, op, position, context) : await fileOf(op, context)
+  record({ kind: 'op-started', step: step.id, op: position.op, host, shown })
   const output: string[] = []
   let fatal: string | undefined
   let listening = true
@@ -107,86 +108,87 @@ async function runEffect(
     try {
       for (const line of lines) record({ kind: 'output', step: step.id, host, stream, line })
     } catch {
-      // The run is broken, which ends the wait below; a session's reader must not die of it.
+      // The run is aborted, which ends the wait below. Do not let the error crash the session's reader.
       listening = false
     }
   }
   cache.invalidate(host)
   let exit: Exit
   try {
-    exit = await context.unlessBroken(send.to(session, onLine))
+    exit = await context.unlessBroken(send.sendTo(session, onLine))
     if ('write' in op && exit.code !== 0) output.push(...exit.stderr.split('\n').filter(line => line !== ''))
   } finally {
     listening = false
     cache.invalidate(host)
   }
-  const known = { host, op: at.op, shown }
-  if (exit.code === undefined || (at.begun && exit.timedOut)) {
-    const said = exit.stderr.trimEnd().split('\n').at(-1) ?? ''
-    // The next attempt would run beside it.
-    if (exit.atWork) throw new StepFailed({ why: 'in-doubt', ...known, detail: said })
+  const location = { host, op: position.op, shown }
+  if (exit.code === undefined || (position.begun && exit.timedOut)) {
+    const lastError = exit.stderr.trimEnd().split('\n').at(-1) ?? ''
+    // The command is still running, so a retry would run concurrently with it.
+    if (exit.atWork) throw new StepFailed({ why: 'in-doubt', ...location, detail: lastError })
     const doubt: Doubt = {
       why: 'in-doubt',
-      ...known,
-      detail: said === '' ? 'nobody saw how the command ended' : said,
+      ...location,
+      detail: lastError === '' ? 'nobody saw how the command ended' : lastError,
       ...(exit.aborted && { aborted: true }),
     }
-    // Who has just had it killed does not want it begun again by itself; a resume may.
-    if (exit.aborted && !(at.begun && exit.atOnce)) throw new StepFailed(doubt)
+    // Do not automatically retry a command that the operator just aborted. A later resume may retry.
+    if (exit.aborted && !(position.begun && exit.atOnce)) throw new StepFailed(doubt)
     return doubt
   }
   if (exit.timedOut && 'exec' in op) {
-    throw new StepFailed({ why: 'timeout', ...known, afterSeconds: op.timeoutSeconds, lastLines: output })
+    throw new StepFailed({ why: 'timeout', ...location, afterSeconds: op.timeoutSeconds, lastLines: output })
   }
-  // A failure is told by one event: were the code on record and the fatal line not yet, a resume would take it for success.
+  // Fail before recording exit code 0. After a crash between the two records, a resume would assume success.
   if (exit.code === 0 && fatal !== undefined) {
-    throw new StepFailed({ why: 'fatal-line', ...known, line: fatal, lastLines: output })
+    throw new StepFailed({ why: 'fatal-line', ...location, line: fatal, lastLines: output })
   }
-  record({ kind: 'op-ended', step: step.id, op: at.op, code: exit.code })
-  if (exit.code !== 0) throw new StepFailed({ why: 'exit', ...known, code: exit.code, lastLines: output })
+  record({ kind: 'op-ended', step: step.id, op: position.op, code: exit.code })
+  if (exit.code !== 0) throw new StepFailed({ why: 'exit', ...location, code: exit.code, lastLines: output })
   return undefined
 }
 
-/** What goes to the host, every reference bound. */
+/** A command or file write with all references resolved. */
 interface BoundEffect {
-  /** A line that matches is a failure whatever the exit code. */
+  /** An output line that matches this pattern fails the op, regardless of the exit code. */
   readonly fails?: RegExp
-  readonly to: (session: Session, onLine: ExecOptions['onLine']) => Promise<Exit>
+  readonly sendTo: (session: Session, onLine: ExecOptions['onLine']) => Promise<Exit>
 }
 
 async function commandOf(
   step: Step,
   op: Extract<Op, { exec: Command }>,
-  at: Position,
+  position: Position,
   context: StepContext,
 ): Promise<BoundEffect> {
   const line = await bind(op.exec, context.world, readLateFact(context))
-  const job = jobName(context.runId, step, at.attempt, at.op)
+  const job = jobName(context.runId, step, position.attempt, position.op)
   const timeoutMs = op.timeoutSeconds * 1000
-  const attachOnly = at.begun && !(at.mayBegin === true && context.continued.has(op.on ?? step.host))
+  const attachOnly =
+    position.begun && !(position.mayBegin === true && context.continued.has(op.on ?? step.host))
   return {
     ...(op.failsOn !== undefined && { fails: new RegExp(op.failsOn) }),
-    to: (session, onLine) =>
+    sendTo: (session, onLine) =>
       session.exec(line, { job, timeoutMs, onLine, ...(attachOnly && { attachOnly }) }),
   }
 }
 
-/** The same name over every resume, so that a host can say what became of it; a new one for every new attempt. */
+/** Returns the name of an op's job on the host. The name is stable across resumes and changes with each attempt. */
 export function jobName(runId: string, step: Step, attempt: number, op: number): string {
   return `${runId}.${step.id}.${attempt}.${op}`
 }
 
-/** A file is put in place as a whole, so it may be put there again when nobody knows whether it was. */
+/** Prepares a file write. Writes are atomic, so a write with an unknown result is safe to repeat. */
 async function fileOf(op: Extract<Op, { write: string }>, context: StepContext): Promise<BoundEffect> {
   const content = Buffer.from(await bindValue(op.content, context.world, readLateFact(context)))
-  return { to: session => session.write(op.write, content, op.mode) }
+  return { sendTo: session => session.write(op.write, content, op.mode) }
 }
 
 function readLateFact(context: StepContext): Late {
   return async (ref: FactRef, pick: string): Promise<Json | undefined> => {
-    const seen = await context.unlessBroken(context.cache.ask([ref]))
-    const lost = seen.unreachable.get(ref.host)
-    if (lost) throw lost
-    return answerIn(seen, ref, pick)
+    const observed = await context.unlessBroken(context.cache.ask([ref]))
+    const connectionError = observed.unreachable.get(ref.host)
+    if (connectionError) throw connectionError
+    return answerIn(observed, ref, pick)
   }
 }

@@ -10,56 +10,58 @@ import { type Doubt, runOp } from './runOp.ts'
 import { failureOf, type StepContext, StepFailed } from './stepContext.ts'
 import { readChecks, reasonOf, recoversByItself, waitForOthers, waitUntil } from './waitFor.ts'
 
-/** See `goalSeconds`. */
+/** Maximum wait for the goal after an operator aborted the command. */
 const ABORTED_SECONDS = 30
 
-/** Between a failure and the next beginning of a step with `retries`. */
+/** Delay before retrying a step that has `retries`. */
 const RETRY_MS = 5_000
 
-/** How often one part of a run begins a step whose end nobody saw. */
+/** Maximum number of times that one invocation starts a step whose result stays unknown. */
 const MOST_BEGINNINGS = 2
 
 /**
- * Makes one step's goal hold, or records why not. Never throws for anything a host does.
- * The order is the safety: goal first (done is done), then `requires`, then the ops with their intent on record, then the goal
- * again. Nothing is done on an old answer, and nothing on one that could not be had.
+ * Runs one step and records the result. Host failures are recorded, not thrown. The order matters for safety:
+ * 1. Check the goal. If the goal is met, the step is done.
+ * 2. Check the preconditions (`requires`). Stale or unknown facts never lead to an effect.
+ * 3. Run the ops, recording each intent first.
+ * 4. Check the goal again.
  *
- * A step in doubt goes on where it was: its host says what became of the op that was open. Where the host cannot, the goal
- * gets its full time, since the effect may still be on its way; then the step is begun anew, or a person has to look.
+ * A step in doubt continues by asking its host for the result of the open op. If the host does not know, the goal
+ * gets its full timeout. After that the step restarts, or fails so that an operator can inspect it.
  */
 export async function runStep(step: Step, before: StepRun, context: StepContext): Promise<void> {
   const { record, cache } = context
   try {
-    // What held before we came is not our doing; what we began and now holds is.
+    // Report "changed" if an earlier attempt may have met the goal.
     const how = before.touched ? 'changed' : 'already'
     const inDoubt = before.state === 'in-doubt'
     const { ended, open }: Pick<StepRun, 'ended' | 'open'> = inDoubt ? before : { ended: [] }
-    const mayBeAtWork = isLong(step.run[open ?? -1])
-    if (!mayBeAtWork && step.goal.length > 0 && cache.isFresh(step.goal) && goalHolds(step, cache)) {
+    const mayStillRun = isLong(step.run[open ?? -1])
+    if (!mayStillRun && step.goal.length > 0 && cache.isFresh(step.goal) && goalHolds(step, cache)) {
       record({ kind: 'step-done', step: step.id, how })
       return
     }
     const hasEffects = effectsOf(step, ended).length > 0
     const midway = open !== undefined || hasEffects
-    // What is needed is asked for also midway, where the op may turn out never to have begun.
-    const along = !midway ? context.soonAsked(step) : context.continued.size > 0 ? step.requires : []
+    // When resuming midway, also fetch the preconditions, because the open op may turn out never to have started.
+    const prefetch = !midway ? context.soonAsked(step) : context.continued.size > 0 ? step.requires : []
     const { onlyFor } = step
-    const isTold = await readChecks(
+    const areFactsKnown = await readChecks(
       midway ? step.goal : [...step.goal, ...step.requires, ...(onlyFor ?? [])],
       context,
-      along,
+      prefetch,
     ).then(
       () => true,
       (error: unknown) => {
-        // What is at work may be why nobody can tell. To ask what became of it changes nothing.
-        const isAtWork = open !== undefined && 'exec' in (step.run[open] ?? {})
-        if (isAtWork && error instanceof StepFailed) return false
+        // The running command may be the reason that the facts are unreadable. Attaching to its job is harmless.
+        const isCommandOpen = open !== undefined && 'exec' in (step.run[open] ?? {})
+        if (isCommandOpen && error instanceof StepFailed) return false
         throw error
       },
     )
-    const isSo = step.goal.length > 0 && goalHolds(step, cache)
-    const isSpared = !midway && onlyFor?.every(check => holds(check, cache.latest())) === true
-    if ((isSo && !mayBeAtWork) || isSpared) {
+    const isGoalMet = step.goal.length > 0 && goalHolds(step, cache)
+    const isUnneeded = !midway && onlyFor?.every(check => holds(check, cache.latest())) === true
+    if ((isGoalMet && !mayStillRun) || isUnneeded) {
       record({ kind: 'step-done', step: step.id, how })
       return
     }
@@ -76,12 +78,17 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       }
       mustHold(step, context)
     }
-    // Later ops do not need what the first one may have changed.
+    // Preconditions apply only to the first effect, which may itself have changed them.
     const isReady = hasEffects || step.requires.every(check => holds(check, cache.latest()))
-    const from = { attempt, ended, ...(open !== undefined && { open }), mayBegin: isTold && isReady && !isSo }
+    const from = {
+      attempt,
+      ended,
+      ...(open !== undefined && { open }),
+      mayBegin: areFactsKnown && isReady && !isGoalMet,
+    }
     await runAttempts(step, from, midway, context).catch(async (error: unknown) => {
-      // However the command ended, somebody may have done its work since.
-      if (!isSo || !isOver(error, open) || !(await areSo(step.goal, context))) throw error
+      // Ignore the open command's failure if the goal is met anyway, for example after a manual fix.
+      if (!isGoalMet || !isOver(error, open) || !(await areSo(step.goal, context))) throw error
     })
     record({ kind: 'step-done', step: step.id, how: 'changed' })
   } catch (error) {
@@ -89,7 +96,10 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
   }
 }
 
-/** Lets others come to their end who stand in the step's way. Answers whether its goal holds then; when not, all it needs has been asked again. */
+/**
+ * Waits for other operations that block the step, then returns whether the goal is met. Refreshes the preconditions
+ * too.
+ */
 async function isDoneByOthers(step: Step, context: StepContext): Promise<boolean> {
   const busy = await waitForOthers(step, context)
   if (busy === undefined) {
@@ -104,34 +114,31 @@ async function isDoneByOthers(step: Step, context: StepContext): Promise<boolean
   })
 }
 
-/** Whether nothing more is to be heard of the open op: it has ended, or its host is gone. One in doubt has not ended. */
+/** True if the error shows that the open op has ended or its host is unreachable. An op in doubt has not ended. */
 function isOver(error: unknown, open: number | undefined): boolean {
   if (!(error instanceof StepFailed)) return error instanceof Unreachable
   return 'op' in error.failure && error.failure.op === open && error.failure.why !== 'in-doubt'
 }
 
-/** Of the ops that ended those that may have changed anything: an answer to a question did not. */
+/** Filters out questions to the operator, which change nothing on a host. */
 function effectsOf(step: Step, ended: readonly number[]): readonly number[] {
   return ended.filter(op => !('ask' in (step.run[op] ?? {})))
 }
 
 /**
- * A goal may hold before the command is over that brings it about, and what comes next must not begin beside it. Short ones are over by the
- * time that anybody resumes.
+ * True if the command may still be running at a resume. The step must then wait for the command even if the goal is
+ * already met, so that the next step does not overlap with it.
  */
 function isLong(op: Op | undefined): boolean {
   return op !== undefined && 'exec' in op && op.timeoutSeconds > SHORT_SECONDS
 }
 
-/** How far a step has come. */
 type Progress = Pick<StepRun, 'attempt' | 'ended' | 'open'> & {
-  /** Where the host does not know the open op it was never begun, and may be. */
+  /** Allows starting the open op if the host confirms that the op never started. */
   readonly mayBegin?: boolean
 }
 
-/**
- * Brings a step to its end that its host has begun already, from where it is. Never throws for anything a host does.
- */
+/** Finishes a step that a batch has already started. Host failures are recorded, not thrown. */
 export async function finishStep(step: Step, from: Progress, context: StepContext): Promise<void> {
   try {
     await runAttempts(step, from, true, context)
@@ -141,23 +148,26 @@ export async function finishStep(step: Step, from: Progress, context: StepContex
   }
 }
 
-/** @throws StepFailed and what `failureOf` knows, unless the goal holds in the end */
+/**
+ * Runs the step, with retries, until its goal is met.
+ * @throws StepFailed, or another error that `toFailure` converts
+ */
 async function runAttempts(step: Step, from: Progress, midway: boolean, context: StepContext): Promise<void> {
   const { record } = context
   let { attempt, ended, open } = from
   let retries = step.retries ?? 0
-  for (let beginnings = midway ? 0 : 1; ; beginnings += 1) {
+  for (let starts = midway ? 0 : 1; ; starts += 1) {
     try {
       const { unknown, missing } = await runOnce(step, { ...from, attempt, ended, open }, context)
-      // Without a goal nothing can show that an op whose end nobody saw did its work.
+      // Without a goal, there is no way to verify an op whose result is unknown.
       if (!unknown || (step.goal.length > 0 && !missing)) return
-      if (step.inDoubt === 'ask' || beginnings >= MOST_BEGINNINGS) throw new StepFailed(unknown)
-      // It may have done its work.
+      if (step.inDoubt === 'ask' || starts >= MOST_BEGINNINGS) throw new StepFailed(unknown)
+      // The goal could not be checked, so the op may have succeeded. Do not repeat the op.
       if (missing !== undefined && missing.why !== 'goal-not-met') throw new StepFailed(missing)
     } catch (error) {
       if (retries === 0 || !hasFailed(error) || context.stop.aborted) throw error
       retries -= 1
-      beginnings = 0
+      starts = 0
       await context.unlessBroken(context.world.clock.sleep(RETRY_MS))
     }
     await readChecks(step.requires, context)
@@ -169,51 +179,55 @@ async function runAttempts(step: Step, from: Progress, midway: boolean, context:
   }
 }
 
-/** The ops, and then what is missing of the goal. @throws StepFailed where it is known that they did not bring it about */
+/** Runs the ops once and waits for the goal. @throws StepFailed if the attempt is known to have failed */
 async function runOnce(
   step: Step,
   from: Parameters<typeof runOps>[1],
   context: StepContext,
 ): Promise<{ readonly unknown?: Doubt | undefined; readonly missing?: Failure | undefined }> {
   const unknown = await runOps(step, from, context)
-  const others = unknown && (await waitForOthers(step, context))
-  if (unknown && others) throw new StepFailed(stillAtWork(unknown, others))
-  // An op that waited for just this has asked after everything that could change it.
-  const isSeen = step.goal.length > 0 && context.cache.isFresh(step.goal) && goalHolds(step, context.cache)
-  const missing = isSeen ? undefined : await waitUntil(step, step.goal, goalSeconds(step, unknown), context)
+  const stillBusy = unknown && (await waitForOthers(step, context))
+  if (unknown && stillBusy) throw new StepFailed(stillAtWork(unknown, stillBusy))
+  // Skip the wait if a final `await` op has just confirmed the goal.
+  const isGoalMet = step.goal.length > 0 && context.cache.isFresh(step.goal) && goalHolds(step, context.cache)
+  const missing = isGoalMet
+    ? undefined
+    : await waitUntil(step, step.goal, goalSeconds(step, unknown), context)
   if (!unknown && missing) throw new StepFailed(missing)
   return { unknown, missing }
 }
 
-/** It is over, and did not do its work: who asked for that has it begun again. */
+/** True if the attempt definitely ended without success, so that `retries` applies. */
 function hasFailed(error: unknown): boolean {
   return error instanceof StepFailed && ['exit', 'fatal-line', 'goal-not-met'].includes(error.failure.why)
 }
 
-/** What a command in doubt has started goes on: nobody may begin it again, nor say that it is lost. */
+/** Describes a command in doubt whose work is still in progress. Such a command must not be restarted. */
 function stillAtWork(
-  unknown: Doubt,
+  doubt: Doubt,
   { check, seen, reason }: Extract<Failure, { why: 'goal-not-met' }>,
 ): Failure {
-  const what = reason ?? `${showCheck(check)} is not so: ${JSON.stringify(seen)}`
-  return { ...unknown, detail: `${unknown.detail}; still at work on ${check.host}: ${what}` }
+  const activity = reason ?? `${showCheck(check)} is not so: ${JSON.stringify(seen)}`
+  return { ...doubt, detail: `${doubt.detail}; still at work on ${check.host}: ${activity}` }
 }
 
 /**
- * The effect of a command that a person ended may be there all the same. Where the step can tell that nothing is at work any more (`Need`), there
- * is little to wait for.
+ * Returns how long to wait for the goal. After an abort the wait is short, provided that the step's preconditions can
+ * detect work that is still in progress.
  */
-function goalSeconds(step: Step, unknown: Doubt | undefined): number {
-  const tells = step.requires.some(({ withinSeconds }) => withinSeconds !== undefined)
-  return unknown?.aborted && tells ? Math.min(step.withinSeconds, ABORTED_SECONDS) : step.withinSeconds
+function goalSeconds(step: Step, doubt: Doubt | undefined): number {
+  const canDetectActivity = step.requires.some(({ withinSeconds }) => withinSeconds !== undefined)
+  return doubt?.aborted && canDetectActivity
+    ? Math.min(step.withinSeconds, ABORTED_SECONDS)
+    : step.withinSeconds
 }
 
-/** As far as is known. */
-export function goalHolds(step: Step, knowledge: Pick<StepContext['cache'], 'latest'>): boolean {
-  return step.goal.every(check => holds(check, knowledge.latest()))
+/** True if the goal is met according to the cached facts, which may be stale. */
+export function goalHolds(step: Step, cache: Pick<StepContext['cache'], 'latest'>): boolean {
+  return step.goal.every(check => holds(check, cache.latest()))
 }
 
-/** @throws StepFailed when a requirement, just asked, is not met */
+/** Throws StepFailed if a precondition is false. The caller must have refreshed the facts. */
 function mustHold(step: Step, context: StepContext): void {
   const facts = context.cache.latest()
   for (const check of step.requires) {
@@ -229,7 +243,7 @@ function mustHold(step: Step, context: StepContext): void {
   }
 }
 
-/** Runs the ops not yet known to have ended. Answers an in-doubt failure when nobody can say how an op ended. */
+/** Runs the ops that have not succeeded yet. Returns an in-doubt failure if an op's result is unknown. */
 async function runOps(
   step: Step,
   from: Omit<Progress, 'open'> & { readonly open: number | undefined },
@@ -237,19 +251,19 @@ async function runOps(
 ): Promise<Doubt | undefined> {
   const { attempt, ended, open } = from
   const lastEnded = Math.max(-1, ...effectsOf(step, ended))
-  /** What was waited for right before the open op. */
+  /** Checks of the `await` ops directly before the open op. */
   const awaited: Check[] = []
   for (const [index, op] of step.run.entries()) {
     if (ended.includes(index)) continue
     if ('await' in op && index < Math.max(lastEnded, open ?? -1)) {
-      // It came true before the next op began, and that may have changed it since.
+      // Skip an `await` op that already passed, because later ops may have changed its condition.
       if (index > lastEnded) awaited.push(...op.await)
       continue
     }
     const begun = index === open
     const mayBegin = begun && from.mayBegin === true && (await areSo(awaited, context))
-    const unknown = await runOp(step, op, { attempt, op: index, begun, mayBegin }, context)
-    if (unknown) return unknown
+    const doubt = await runOp(step, op, { attempt, op: index, begun, mayBegin }, context)
+    if (doubt) return doubt
   }
   return undefined
 }

@@ -6,7 +6,7 @@ import type { Held } from './event.ts'
 import { type Run, sentAs } from './fold.ts'
 import type { FactCache } from './factCache.ts'
 
-/** Groups whose majority somebody gave away, for the record. */
+/** Lists the quorums that the playbook allows to lose their majority, for the `run-started` event. */
 export function overridesOf({ quorums }: Plan): {
   readonly overrides?: readonly { readonly quorum: string; readonly reason: string }[]
 } {
@@ -16,27 +16,26 @@ export function overridesOf({ quorums }: Plan): {
   return overrides.length === 0 ? {} : { overrides }
 }
 
-/** True when all that a step needs is done. */
 export function isDue(needs: readonly StepId[], run: Run): boolean {
   return needs.every(need => run.steps.get(need)?.state === 'done')
 }
 
-/** True when no step that is or may be under way has its hosts or its lane. */
-export function hasRoom(step: Step, underWay: readonly Step[]): boolean {
-  const own = hostsOf(step)
-  return underWay.every(
+/** True if no active step uses the same lane or one of the same hosts. */
+export function hasRoom(step: Step, activeSteps: readonly Step[]): boolean {
+  const hosts = hostsOf(step)
+  return activeSteps.every(
     other =>
       (other.lane === undefined || other.lane !== step.lane) &&
-      (areBeside(step, other) || !hostsOf(other).some(host => own.includes(host))),
+      (areBeside(step, other) || !hostsOf(other).some(host => hosts.includes(host))),
   )
 }
 
 /**
- * In which order steps begin where fewer may run than could: those first that the longest time of work still waits for. What shares a host, a
- * lane or the majority of a group keeps the order of the plan.
+ * Sorts steps by critical path: a step comes first if more work depends on it. Steps that share a host or a lane, or
+ * that affect a quorum, keep their plan order.
  */
 export function mostAwaited(steps: readonly Step[]): readonly Step[] {
-  /** Seconds until the end of all that waits for a step, itself included. */
+  /** Length in seconds of the longest chain of work that starts with each step. */
   const untilEnd = new Map<Step, number>()
   const behindStep = new Map<StepId, number>()
   const behindPlace = new Map<string, number>()
@@ -48,23 +47,23 @@ export function mostAwaited(steps: readonly Step[]): readonly Step[] {
     for (const need of step.needs) behindStep.set(need, Math.max(behindStep.get(need) ?? 0, seconds))
     for (const place of places) behindPlace.set(place, seconds)
   }
-  return steps.toSorted((one, other) => (untilEnd.get(other) ?? 0) - (untilEnd.get(one) ?? 0))
+  return steps.toSorted((a, b) => (untilEnd.get(b) ?? 0) - (untilEnd.get(a) ?? 0))
 }
 
-/** Steps in doubt: each may still be at work on its host, until it is resolved. */
+/** Tracks the steps in doubt, which may still be running on their hosts. */
 export interface Doubts {
   /**
-   * Those that this step has to respect. Of many on one of its hosts that it would only have to wait for, the first stands for all: after a
-   * crash there may be thousands.
+   * Returns the steps in doubt that may block this step. Ordinary blockers are limited to one per host, because a
+   * crash can leave thousands.
    */
   beside(step: Step): readonly Step[]
-  /** It is being resolved. */
+  /** Stops tracking a step, because the scheduler has started it. */
   resolve(step: Step): void
 }
 
 /**
- * @param steps all that are in doubt, in the order in which they begin. None comes to be so while a run waits for it.
- * @param waiting all that have not begun in this run, these among them, in the same order and kept up to date
+ * @param steps all steps in doubt, in start order
+ * @param waiting live map of all steps that have not started, including the steps in doubt, in the same order
  */
 export function doubts(steps: Iterable<Step>, waiting: ReadonlyMap<StepId, Step>): Doubts {
   const open = new Set(steps)
@@ -72,74 +71,74 @@ export function doubts(steps: Iterable<Step>, waiting: ReadonlyMap<StepId, Step>
   const onHost = new Map<HostName, Set<Step>>()
   for (const step of open)
     for (const host of hostsOf(step)) onHost.set(host, (onHost.get(host) ?? new Set()).add(step))
-  /** These matter to steps of other hosts too. */
-  const far = new Set([...open].filter(step => step.lane !== undefined || step.during.length > 0))
+  /** Steps that have a lane or affect a quorum, and so can block steps on other hosts. */
+  const clusterWide = new Set([...open].filter(step => step.lane !== undefined || step.during.length > 0))
   /**
-   * Whether one does not stand in the way of this step, which comes before it on the same host. Those that were sent there together are
-   * resolved in their order. Where the first of them needs a step that is still to be done, they all wait for that one, and not the other
-   * way round.
+   * Returns a predicate for the steps in doubt that let this step go first on its host. Steps of one batch are
+   * resolved in order. If the first of them depends on this step, the whole batch yields, which avoids a deadlock.
    */
-  const yieldsTo = (step: Step): ((one: Step) => boolean) => {
+  const yieldsTo = (step: Step): ((other: Step) => boolean) => {
     const at = position.get(step)
     if (open.has(step) && at !== undefined)
-      return one => one === step || (one.host === step.host && (position.get(one) ?? 0) > at)
+      return other => other === step || (other.host === step.host && (position.get(other) ?? 0) > at)
     const [first] = onHost.get(step.host) ?? []
     const areBehind = first !== undefined && comesAfter(first, step)
-    return one => areBehind && one.host === step.host
+    return other => areBehind && other.host === step.host
   }
-  /** Whether one needs this step, if only by way of others. */
-  const comesAfter = (one: Step, step: Step): boolean => {
-    if (!one.needs.some(need => need === step.id || waiting.has(need))) return false
-    const behind = new Set([step.id])
+  /** True if `other` depends on `step`, directly or transitively. */
+  const comesAfter = (other: Step, step: Step): boolean => {
+    if (!other.needs.some(need => need === step.id || waiting.has(need))) return false
+    const dependents = new Set([step.id])
     for (const { id, needs } of waiting.values()) {
-      if (needs.some(need => behind.has(need))) behind.add(id)
-      if (id === one.id) break
+      if (needs.some(need => dependents.has(need))) dependents.add(id)
+      if (id === other.id) break
     }
-    return behind.has(one.id)
+    return dependents.has(other.id)
   }
   return {
     beside(step) {
       if (open.size === 0) return []
       const yields = yieldsTo(step)
-      const found = [...far].filter(one => !yields(one))
+      const blockers = [...clusterWide].filter(other => !yields(other))
       for (const host of hostsOf(step))
-        for (const one of onHost.get(host) ?? []) {
-          if (yields(one) || areBeside(one, step)) continue
-          found.push(one)
+        for (const other of onHost.get(host) ?? []) {
+          if (yields(other) || areBeside(other, step)) continue
+          blockers.push(other)
           break
         }
-      return found
+      return blockers
     },
     resolve(step) {
       open.delete(step)
-      far.delete(step)
+      clusterWide.delete(step)
       for (const host of hostsOf(step)) onHost.get(host)?.delete(step)
     },
   }
 }
 
 /**
- * Steps in doubt that were never begun, now that this one is known not to have come to its end: they went to their host behind it in one
- * message, and there the host halted. A step with a goal may have been passed over, as one that held; then only what may be repeated counts.
+ * Returns the steps in doubt that never started, because they were batched behind this incomplete step. If the step
+ * has a goal, the host may have skipped it and continued, so only repeatable steps are returned.
  */
 export function neverBegun(step: Step, plan: Plan, run: Run): readonly StepId[] {
-  const found: StepId[] = []
-  let before = sentAs(step.id, run.steps.get(step.id)?.attempt ?? 0)
-  for (const one of plan.steps) {
-    const state = run.steps.get(one.id)
-    if (state?.state !== 'in-doubt' || state.behind !== before) continue
-    before = sentAs(one.id, state.attempt)
-    if (step.opaque === true || one.inDoubt === 'repeat') found.push(one.id)
+  const unstarted: StepId[] = []
+  let previousKey = sentAs(step.id, run.steps.get(step.id)?.attempt ?? 0)
+  for (const candidate of plan.steps) {
+    const state = run.steps.get(candidate.id)
+    if (state?.state !== 'in-doubt' || state.behind !== previousKey) continue
+    previousKey = sentAs(candidate.id, state.attempt)
+    if (step.opaque === true || candidate.inDoubt === 'repeat') unstarted.push(candidate.id)
   }
-  return found
+  return unstarted
 }
 
-/** Steps whose goals are asked for in one breath. */
+/** Maximum number of steps whose goals are prefetched in one query. */
 const MOST_AT_ONCE = 32
 
 /**
- * After an effect nothing in the cluster is certain, and steps that held before it are asked for again, each once those before it are done. So the
- * first one on a host brings along the goals of those that follow there, unless one that they need is to have an effect itself.
+ * Returns a function that lists the goals to prefetch with a step. An effect invalidates cached facts, so goals that
+ * were met must be checked again. The first step on a host fetches the goals of the following steps too, unless they
+ * depend on a step that will have an effect.
  */
 export function soonAsked({
   steps,
@@ -147,32 +146,32 @@ export function soonAsked({
   const byId = new Map(steps.map(step => [step.id, step]))
   const onHost = new Map<HostName, Step[]>()
   for (const step of steps) {
-    const own = onHost.get(step.host)
-    if (own === undefined) onHost.set(step.host, [step])
-    else own.push(step)
+    const hostSteps = onHost.get(step.host)
+    if (hostSteps === undefined) onHost.set(step.host, [step])
+    else hostSteps.push(step)
   }
   return (first, run, cache) => {
-    const believed = cache.latest()
-    const seemsSo = (id: StepId): boolean => {
+    const facts = cache.latest()
+    const seemsDone = (id: StepId): boolean => {
       const state = run.steps.get(id)?.state
       const goal = byId.get(id)?.goal ?? []
       return (
         state === 'done' ||
-        (state === 'waiting' && goal.length > 0 && goal.every(check => holds(check, believed)))
+        (state === 'waiting' && goal.length > 0 && goal.every(check => holds(check, facts)))
       )
     }
-    const found: Step[] = []
-    for (const step of seemsSo(first.id) ? (onHost.get(first.host) ?? []) : []) {
+    const followers: Step[] = []
+    for (const step of seemsDone(first.id) ? (onHost.get(first.host) ?? []) : []) {
       const { id, needs, goal } = step
-      if (step === first || run.steps.get(id)?.state !== 'waiting' || !seemsSo(id)) continue
-      if (needs.every(seemsSo) && !cache.isFresh(goal)) found.push(step)
-      if (found.length === MOST_AT_ONCE) break
+      if (step === first || run.steps.get(id)?.state !== 'waiting' || !seemsDone(id)) continue
+      if (needs.every(seemsDone) && !cache.isFresh(goal)) followers.push(step)
+      if (followers.length === MOST_AT_ONCE) break
     }
-    return found.flatMap(({ goal }) => goal.filter(({ host }) => host === first.host))
+    return followers.flatMap(({ goal }) => goal.filter(({ host }) => host === first.host))
   }
 }
 
-/** What to ask to count the groups anew that held steps back. */
+/** Returns the checks needed to recount the quorums that held steps back. */
 export function votersOf({ quorums }: Plan, held: readonly Held[]): readonly Check[] {
   const names = new Set(held.map(({ quorum }) => quorum))
   return quorums
@@ -181,24 +180,24 @@ export function votersOf({ quorums }: Plan, held: readonly Held[]): readonly Che
 }
 
 /**
- * The first group that would lose its majority, or be worse off without one, while this step runs beside those under way.
- * Undefined: the step may begin. A group nobody belongs to yet has nothing to lose. A group of one or two that is whole can never
- * spare a member, so holding back would be for ever: there one may go at a time, and the preview has said so.
+ * Returns the first quorum that this step would break or weaken further, given the active steps. Returns undefined if
+ * the step may start. Empty quorums are ignored. A healthy group of one or two can never spare a member, so one
+ * member at a time may go down; the plan warns about that.
  */
 export function heldBy(
   step: Step,
-  underWay: readonly Step[],
+  activeSteps: readonly Step[],
   plan: Plan,
-  knowledge: Pick<FactCache, 'latest' | 'isFresh'>,
+  cache: Pick<FactCache, 'latest' | 'isFresh'>,
 ): Held | undefined {
-  const believed = knowledge.latest()
-  const idle =
-    step.goal.length > 0 && knowledge.isFresh(step.goal) && step.goal.every(check => holds(check, believed))
-  if (idle) return undefined
-  const othersDuring = underWay.flatMap(other => other.during)
-  const found = broken(step, othersDuring, plan.quorums, believed).find(
-    // What a person has agreed to happens alone.
+  const facts = cache.latest()
+  const isNoOp =
+    step.goal.length > 0 && cache.isFresh(step.goal) && step.goal.every(check => holds(check, facts))
+  if (isNoOp) return undefined
+  const othersDuring = activeSteps.flatMap(other => other.during)
+  const atRisk = broken(step, othersDuring, plan.quorums, facts).find(
+    // A step that is allowed to break a quorum must not overlap with other disruptive steps.
     ({ quorum }) => quorum.mayBreak === undefined || othersDuring.length > 0,
   )
-  return found && { step: step.id, quorum: found.quorum.name, up: found.up, members: found.members }
+  return atRisk && { step: step.id, quorum: atRisk.quorum.name, up: atRisk.up, members: atRisk.members }
 }

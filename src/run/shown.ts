@@ -1,9 +1,9 @@
 import type { Redact } from './redact.ts'
 
-/** A line longer than this is shown in pieces of this size. */
+/** Longer output lines are split into pieces of this length. */
 const MOST_SHOWN = 64 * 1024
 
-/** A line of a command's output as it may be shown: masked as a whole, and only then cut where it is long. */
+/** Masks a line of command output, then splits the line if it is too long. */
 export function shownLines(text: string, redact: Redact): readonly string[] {
   const line = redact.text(text)
   if (line.length <= MOST_SHOWN) return [line]

@@ -6,28 +6,27 @@ import type { Event, Failure } from './event.ts'
 import type { FactCache } from './factCache.ts'
 import type { Sessions, World } from './world.ts'
 
-/** Without the clock: the caller stamps it. */
+/** An event without its timestamp, which the recorder adds. */
 export type UntimedEvent = Event extends infer E ? (E extends Event ? Omit<E, 'at'> : never) : never
 
-/** What one step needs to be brought about. */
 export interface StepContext {
   readonly runId: string
   readonly world: World
   readonly sessions: Sessions
   readonly cache: FactCache
-  /** Hosts that would know of everything this run ever began there. */
+  /** Hosts that still have the records of all jobs that this run started on them. */
   readonly continued: ReadonlySet<HostName>
-  /** What else its host will be asked right after this step where it holds, as it is believed to. */
+  /** Returns the goals of later steps to fetch in the same round trip as this step's goal. */
   readonly soonAsked: (step: Step) => readonly Check[]
-  /** @throws when the run is broken (its journal cannot be written) */
-  readonly record: (happening: UntimedEvent) => void
-  /** Aborted: the run shall stop. What acts is waited for, what only looks is not. */
+  /** Records an event. @throws if the run was aborted, for example because the journal cannot be written */
+  readonly record: (event: UntimedEvent) => void
+  /** Signals a stop request. Running effects finish, and read-only steps are cancelled. */
   readonly stop: AbortSignal
-  /** Waits for `doing`, but not beyond the moment the run breaks. @throws what broke the run */
-  readonly unlessBroken: <T>(doing: Promise<T>) => Promise<T>
+  /** Awaits a promise, but rejects as soon as the run is aborted by a fatal error. */
+  readonly unlessBroken: <T>(promise: Promise<T>) => Promise<T>
 }
 
-/** Carries a Failure up to the one place that records it. */
+/** Exception that carries a Failure to the code that records it. */
 export class StepFailed extends Error {
   override readonly name = 'StepFailed'
   readonly failure: Failure
@@ -37,14 +36,14 @@ export class StepFailed extends Error {
   }
 }
 
-/** The failure that an error stands for. @throws the error itself, with the step's id, when it is none a host or person can cause */
+/** Converts an expected error to a Failure. Rethrows any other error (a bug) with the step's id attached. */
 export function failureOf(error: unknown, step: Step): Failure {
   if (error instanceof StepFailed) return error.failure
   if (error instanceof Unreachable) {
     return { why: 'unreachable', host: error.host, detail: error.message, help: error.help }
   }
   if (error instanceof Fenced) {
-    const help = 'see who holds it with `runbook lock status FILE`; do not start this run again blindly'
+    const help = 'see who holds the lock with `runbook lock status FILE`; do not start this run again blindly'
     return { why: 'fenced', host: error.host, detail: error.message, help }
   }
   if (error instanceof Unbound) {
@@ -52,7 +51,7 @@ export function failureOf(error: unknown, step: Step): Failure {
       why: 'unobservable',
       host: error.ref.host,
       detail: error.message,
-      help: 'ask the host yourself, then resume',
+      help: 'check this value on the host by hand, then resume the run',
     }
   }
   if (error instanceof Unresolved) {
@@ -60,7 +59,7 @@ export function failureOf(error: unknown, step: Step): Failure {
       why: 'interrupted',
       host: step.host,
       detail: error.message,
-      help: 'make it available to the controller as it was, then resume; resume with --replan goes on with what is there now',
+      help: 'restore the secret or file on this machine, then resume; or resume with --replan to use its current content',
     }
   }
   throw error instanceof Error ? Object.assign(error, { step: step.id }) : error

@@ -1,35 +1,34 @@
-/** What a put file is, as its bytes were before anything was done to them. */
+/** Size and checksum of a stored file, before any encryption by the store. */
 export interface StoredFile {
   readonly bytes: number
-  /** Lower-case hex. */
   readonly sha256: string
 }
 
-/** Bytes as they come, in pieces of any size. */
+/** A stream of byte chunks of any size. */
 export type Bytes = AsyncIterable<Uint8Array>
 
 /**
- * A store, open. Files appear whole or not at all, readable by their owner alone; where the store encrypts, that is done on the way in
- * and undone on the way out. All methods throw DepotError.
+ * An open backup store. Files are written atomically and are readable only by their owner. Encryption, if configured,
+ * is transparent. All methods throw StoreError.
  */
 export interface Store {
-  /** @param expected how many bytes there will be, about; asked when the first have come */
+  /** Writes a file. @param expected returns the approximate size; called after the first chunk has arrived */
   put(name: string, bytes: Bytes, expected?: () => number | undefined): Promise<StoredFile>
-  /** The bytes as they were put. With a passphrase what is inside the OpenPGP message that they are. */
+  /** Streams the bytes that were passed to `put`. */
   get(name: string): Bytes
-  /** Opens an OpenPGP message that was encrypted with a passphrase. */
+  /** Decrypts a passphrase-protected OpenPGP message. */
   opened(bytes: Bytes, passphrase: string): Bytes
-  /** A small file's text; undefined when there is none. */
+  /** Reads a small file as text. Returns undefined if the file does not exist. */
   text(name: string): Promise<string | undefined>
-  /** Folders at the top, sorted. */
+  /** Lists the top-level folders, sorted. */
   folders(): Promise<readonly string[]>
-  /** Takes a folder away with all that is in it. */
+  /** Deletes a folder and its contents. */
   remove(folder: string): Promise<void>
 }
 
 /**
- * A store could not be used, or what it gave is not what was put there. The message says which and why. `mayBeDone`: it was asked to
- * change something, and nobody knows whether it did; else it is certain that it did not.
+ * A store operation failed or returned wrong data. `mayBeDone` is true if a requested change may have happened
+ * anyway.
  */
 export class StoreError extends Error {
   override readonly name = 'DepotError'
@@ -42,21 +41,21 @@ export class StoreError extends Error {
   }
 }
 
-/** Name of the record that stands beside a kept file, written after it: what has none was never kept whole. */
+/** Returns the name of a file's metadata record. The record is written last, so a file without one is incomplete. */
 export function recordOf(name: string): string {
   return `${name}.record.json`
 }
 
-/** What is known of a kept file. */
+/** Metadata of a stored file. */
 export interface StoredRecord extends StoredFile {
   readonly format: 'runbook.kept/1'
-  /** The host it came from. */
+  /** Host that the file was copied from. */
   readonly host: string
-  /** RFC 3339. */
+  /** Time of the upload, in RFC 3339. */
   readonly keptAt: string
 }
 
-/** Reads the record of a file. Undefined: there is none, or none that was written whole. @throws DepotError */
+/** Reads a file's metadata record. Returns undefined if the record is missing or incomplete. */
 export async function readRecord(store: Store, name: string): Promise<StoredRecord | undefined> {
   const text = await store.text(recordOf(name))
   return text === undefined ? undefined : parsed(text)
@@ -65,11 +64,11 @@ export async function readRecord(store: Store, name: string): Promise<StoredReco
 function parsed(text: string): StoredRecord | undefined {
   try {
     const value = JSON.parse(text) as Partial<StoredRecord> | null
-    const isOne =
+    const isValid =
       value?.format === 'runbook.kept/1' &&
       typeof value.bytes === 'number' &&
       /^[0-9a-f]{64}$/.test(value.sha256 ?? '')
-    return isOne ? (value as StoredRecord) : undefined
+    return isValid ? (value as StoredRecord) : undefined
   } catch {
     return undefined
   }

@@ -9,22 +9,23 @@ import { verifyArchive } from './verifyArchive.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 import { passedMs, type World } from './world.ts'
 
-/** 1 MiB a message: two of them are all that is in memory, one on its way while one is worked on. */
+/** Blocks per message (1 MiB). At most two messages are in memory: one in flight and one being processed. */
 const PIECE_BLOCKS = 16
-/** 64 MiB a message where the line takes them as they are read: so much is sent again when it breaks. */
+/** Bytes per streamed upload (64 MiB). At most this much is resent after a lost connection. */
 const SENT_BYTES = 1024 * BLOCK_BYTES
 
-/** The help of a failure that no resume mends. Journals are searched for this text, so it must not change. */
+/** Help for a failure that a resume cannot fix. Journals are searched for this text, so it must not change. */
 export const BAD_ARCHIVE_HELP =
   'this set stays incomplete, and a resume would only check the same file again: make a new set. If that fails too, check the free space of the host and of the store'
-/** The same for a file that the store did not deliver, which may pass. */
+/** Help for a file that the store did not deliver, which may be a temporary problem. */
 export const UNREAD_ARCHIVE_HELP =
   'if the store was away, resume. If the file is gone or damaged, make a new set'
 
 /**
- * Carries large files between a host and a store, or from beside the playbook to a host. Each may be carried again as a whole when nobody knows how far it came: what is in the
- * store counts only with its record, and what comes to a host counts only when the op has ended.
- * @throws StepFailed and what `failureOf` knows
+ * Transfers a large file between a host and a backup store, or uploads a local file to a host. An interrupted
+ * transfer is safe to repeat: a stored file counts only once its record exists, and an upload only once the op has
+ * ended.
+ * @throws StepFailed, or another error that `toFailure` converts
  */
 export async function transfer(
   step: Step,
@@ -35,17 +36,18 @@ export async function transfer(
   const { world, record } = context
   const host = op.on ?? step.host
   const shown = showOp(op)
-  const stop = (detail: string, help: string, mayBeDone = false): StepFailed =>
+  const interrupted = (detail: string, help: string, mayBeDone = false): StepFailed =>
     new StepFailed({ why: 'interrupted', host, detail, help, ...(!mayBeDone && { refused: true }) })
-  const carried = carrierOf(op, host, context)
-  if (carried === undefined) throw stop('there is no store here', 'run it where the store can be reached')
+  const runTransfer = carrierOf(op, host, context)
+  if (runTransfer === undefined)
+    throw interrupted('there is no store here', 'run it where the store can be reached')
   record({ kind: 'op-started', step: step.id, op: index, host, shown })
-  const say = (line: string): void => {
+  const log = (line: string): void => {
     record({ kind: 'output', step: step.id, host, stream: 'out', line: world.redact.text(line) })
   }
   const deadlineMs = passedMs(world.clock) + op.timeoutSeconds * 1000
-  const measured = (size: number | undefined): Meter =>
-    meter(size, world.clock, say, () => {
+  const startMeter = (size: number | undefined): Meter =>
+    meter(size, world.clock, log, () => {
       if (passedMs(world.clock) <= deadlineMs) return
       throw new StepFailed({
         why: 'timeout',
@@ -57,29 +59,29 @@ export async function transfer(
       })
     })
   try {
-    await context.unlessBroken(carried(measured, say))
+    await context.unlessBroken(runTransfer(startMeter, log))
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
-    throw stop(error.message, error.help, error.mayBeDone)
+    throw interrupted(error.message, error.help, error.mayBeDone)
   }
   record({ kind: 'op-ended', step: step.id, op: index, code: 0 })
 }
 
-type Carried = (measured: (size: number | undefined) => Meter, say: (line: string) => void) => Promise<void>
+type Carried = (startMeter: (size: number | undefined) => Meter, log: (line: string) => void) => Promise<void>
 
-/** Undefined: here is nothing that it could come from or go to. */
+/** Returns the function that performs the transfer, or undefined if no store or local file access is available. */
 function carrierOf(op: Transfer | FileUpload, host: HostName, context: StepContext): Carried | undefined {
   const { openStore, stream } = context.world
   if ('store' in op)
     return (
       openStore &&
-      ((measured, say) => carry(op, host, openStore(op.store, context.sessions), context, measured, say))
+      ((startMeter, log) => carry(op, host, openStore(op.store, context.sessions), context, startMeter, log))
     )
   return (
     stream &&
-    (async measured => {
+    (async startMeter => {
       const session = await context.sessions.to(host)
-      await send(op, session, stream, measured)
+      await send(op, session, stream, startMeter)
     })
   )
 }
@@ -89,15 +91,15 @@ async function carry(
   host: HostName,
   store: Store,
   context: StepContext,
-  measured: (size: number | undefined) => Meter,
-  say: (line: string) => void,
+  startMeter: (size: number | undefined) => Meter,
+  log: (line: string) => void,
 ): Promise<void> {
   const { world } = context
-  if ('prove' in op) return proveAll(op, store, context, measured, say)
+  if ('prove' in op) return proveAll(op, store, context, startMeter, log)
   const session = await context.sessions.to(host)
   if ('keep' in op) {
     let size: number | undefined
-    const meterOf = (bytes: number | undefined): Meter => measured((size = bytes))
+    const meterOf = (bytes: number | undefined): Meter => startMeter((size = bytes))
     const kept = await store.put(op.as, fromHost(session, host, op.keep, meterOf), () => size)
     const entry: StoredRecord = {
       format: 'runbook.kept/1',
@@ -106,25 +108,25 @@ async function carry(
       keptAt: new Date(world.clock.now()).toISOString(),
     }
     await store.put(recordOf(op.as), one(`${JSON.stringify(entry, null, 2)}\n`))
-    say(`${op.as}: ${String(kept.bytes)} bytes, sha256 ${kept.sha256}`)
+    log(`${op.as}: ${String(kept.bytes)} bytes, sha256 ${kept.sha256}`)
     return
   }
-  const known = await readRecord(store, op.fetch)
-  if (known?.sha256 !== op.sha256)
+  const storedRecord = await readRecord(store, op.fetch)
+  if (storedRecord?.sha256 !== op.sha256)
     throw new StoreError(
-      `${op.fetch} is not the file that the plan was made for (sha256 ${known?.sha256.slice(0, 12) ?? 'unknown'}, planned ${op.sha256.slice(0, 12)})`,
+      `${op.fetch} is not the file that the plan was made for (sha256 ${storedRecord?.sha256.slice(0, 12) ?? 'unknown'}, planned ${op.sha256.slice(0, 12)})`,
       'make a new plan',
     )
   const hash = createHash('sha256')
   const secret = op.passphrase === undefined ? undefined : world.secret(op.passphrase.secret)
   if (secret !== undefined) world.redact.add(secret)
-  const whole = hashed(store.get(op.fetch), hash)
+  const hashedBytes = hashed(store.get(op.fetch), hash)
   await toHost(
     session,
     op.to,
     op.mode,
-    secret === undefined ? whole : store.opened(whole, secret),
-    measured(known.bytes),
+    secret === undefined ? hashedBytes : store.opened(hashedBytes, secret),
+    startMeter(storedRecord.bytes),
   )
   const sha256 = hash.digest('hex')
   if (sha256 !== op.sha256)
@@ -138,56 +140,56 @@ async function proveAll(
   op: Extract<Transfer, { prove: unknown }>,
   store: Store,
   { world }: StepContext,
-  measured: (size: number | undefined) => Meter,
-  say: (line: string) => void,
+  startMeter: (size: number | undefined) => Meter,
+  log: (line: string) => void,
 ): Promise<void> {
   const sums: string[] = []
   for (const { name, proof } of op.prove) {
-    const known = await readRecord(store, name)
+    const storedRecord = await readRecord(store, name)
     const secret = proof.passphrase === undefined ? undefined : world.secret(proof.passphrase.secret)
     if (secret !== undefined) world.redact.add(secret)
-    const seen = await verifyArchive(
+    const result = await verifyArchive(
       store,
-      { name, proof, known, ...(secret !== undefined && { secret }) },
-      measured(known?.bytes),
+      { name, proof, known: storedRecord, ...(secret !== undefined && { secret }) },
+      startMeter(storedRecord?.bytes),
     )
-    if (seen.wrong.length > 0)
-      throw new StoreError(seen.wrong.join('; '), seen.isUnread ? UNREAD_ARCHIVE_HELP : BAD_ARCHIVE_HELP)
-    say(`${name}: ${String(seen.entries)} entries, sha256 ${seen.sha256}`)
-    sums.push(`${seen.sha256}  ${name.slice(name.lastIndexOf('/') + 1)}\n`)
+    if (result.wrong.length > 0)
+      throw new StoreError(result.wrong.join('; '), result.isUnread ? UNREAD_ARCHIVE_HELP : BAD_ARCHIVE_HELP)
+    log(`${name}: ${String(result.entries)} entries, sha256 ${result.sha256}`)
+    sums.push(`${result.sha256}  ${name.slice(name.lastIndexOf('/') + 1)}\n`)
   }
   await store.put(op.manifest, one(sums.join('')))
 }
 
-/** The file in pieces, the next one on its way while one is worked on. */
+/** Streams a file from a host, prefetching the next chunk while the current chunk is processed. */
 async function* fromHost(
   session: Session,
   host: HostName,
   path: string,
-  measured: (size: number | undefined) => Meter,
+  startMeter: (size: number | undefined) => Meter,
 ): Bytes {
   if (session.read === undefined)
     throw new StoreError(`${host} gives no large files`, 'use another transport')
-  const ask = (from: number) => session.read?.(path, from, PIECE_BLOCKS) ?? Promise.resolve(undefined)
-  let next = ask(0)
+  const readPiece = (from: number) => session.read?.(path, from, PIECE_BLOCKS) ?? Promise.resolve(undefined)
+  let next = readPiece(0)
   let progress: Meter | undefined
   for (let from = 0; ; from += PIECE_BLOCKS) {
     const piece = await next
     if (piece === undefined)
       throw new StoreError(`${path} cannot be read on ${host}`, 'look at the host, then resume')
-    progress ??= measured(piece.size)
+    progress ??= startMeter(piece.size)
     const end = from * BLOCK_BYTES + piece.bytes.length
-    const last = end >= piece.size
-    if (!last && piece.bytes.length < PIECE_BLOCKS * BLOCK_BYTES)
+    const isLast = end >= piece.size
+    if (!isLast && piece.bytes.length < PIECE_BLOCKS * BLOCK_BYTES)
       throw new StoreError(`${path} on ${host} ends before its end`, 'look at its disk, then resume')
-    if (!last) {
-      next = ask(from + PIECE_BLOCKS)
-      // Whoever stops listening leaves it behind.
+    if (!isLast) {
+      next = readPiece(from + PIECE_BLOCKS)
+      // Avoid an unhandled rejection if the consumer stops early.
       next.catch(() => undefined)
     }
     if (piece.bytes.length > 0) yield piece.bytes
     progress.add(piece.bytes.length)
-    if (last) {
+    if (isLast) {
       progress.end()
       return
     }
@@ -200,11 +202,11 @@ async function send(
   stream: NonNullable<World['stream']>,
   measured: (size: number | undefined) => Meter,
 ): Promise<void> {
-  // Missing, or shorter than planned: found before the host has begun a file that would stay there.
+  // Read the last byte first, to detect a missing or short file before a partial copy is left on the host.
   for await (const _ of stream({ file, sha256, from: Math.max(0, bytes - 1), length: Math.min(1, bytes) }));
-  const begun = continues === true ? await whatIsThere(session, to, bytes) : 0
-  const progress = measured(bytes - begun)
-  for (let from = begun; from === 0 || from < bytes; from += SENT_BYTES) {
+  const resumeOffset = continues === true ? await whatIsThere(session, to, bytes) : 0
+  const progress = measured(bytes - resumeOffset)
+  for (let from = resumeOffset; from === 0 || from < bytes; from += SENT_BYTES) {
     const length = Math.min(SENT_BYTES, bytes - from)
     const read = (): Bytes => stream({ file, sha256, from, length })
     await take(session, to, from / BLOCK_BYTES, { length, read }, mode)
@@ -213,13 +215,13 @@ async function send(
   progress.end()
 }
 
-/** So much of a file that came before, in whole blocks. One that is longer than it shall be is none of ours. */
+/** Returns the size of an earlier partial upload, rounded down to whole blocks. Returns 0 if the file is too long. */
 async function whatIsThere(session: Session, path: string, bytes: number): Promise<number> {
   const size = (await session.read?.(path, 0, 1))?.size ?? 0
   return size > bytes ? 0 : Math.floor(size / BLOCK_BYTES) * BLOCK_BYTES
 }
 
-/** @throws DepotError unless the host has it */
+/** Writes a chunk to a file on the host. @throws StoreError unless the host confirms the write */
 async function take(
   session: Session,
   ...[path, from, bytes, mode]: Parameters<NonNullable<Session['take']>>
@@ -258,26 +260,26 @@ async function toHost(
 }
 
 /**
- * The same bytes in pieces of the wanted size, but for the last.
- * @param size may be found out on the way: it is asked anew until a piece is whole
+ * Regroups a stream into chunks of the given size. The last chunk may be smaller.
+ * @param size the chunk size, or a function that is called repeatedly to get the current size
  */
 export async function* pieces(bytes: Bytes, size: number | (() => number)): Bytes {
   const sizeOf = typeof size === 'number' ? () => size : size
   let parts: Uint8Array[] = []
-  let have = 0
+  let bufferedBytes = 0
   for await (const part of bytes) {
     let rest = part
-    for (let wanted = sizeOf(); have + rest.length >= wanted; wanted = sizeOf()) {
-      const fits = wanted - have
+    for (let wanted = sizeOf(); bufferedBytes + rest.length >= wanted; wanted = sizeOf()) {
+      const fits = wanted - bufferedBytes
       yield Buffer.concat([...parts, rest.subarray(0, fits)])
       rest = rest.subarray(fits)
       parts = []
-      have = 0
+      bufferedBytes = 0
     }
     if (rest.length > 0) parts.push(rest)
-    have += rest.length
+    bufferedBytes += rest.length
   }
-  if (have > 0) yield Buffer.concat(parts)
+  if (bufferedBytes > 0) yield Buffer.concat(parts)
 }
 
 async function* hashed(bytes: Bytes, hash: { update(piece: Uint8Array): unknown }): Bytes {

@@ -6,28 +6,28 @@ import type { Meter } from './meter.ts'
 import { Corrupt, readTar } from './readTar.ts'
 import { imagesIn } from './imagesIn.ts'
 
-/** What was seen of one kept file. */
+/** Result of verifying one stored file. */
 export interface VerifiedArchive {
   readonly bytes: number
   readonly sha256: string
-  /** How many files are in the archive. */
+  /** Number of files in the archive. */
   readonly entries: number
-  /** All that is not as it should be; empty: it is. */
+  /** Problems found. Empty if the file is intact. */
   readonly wrong: readonly string[]
   /** Set if the store did not deliver the file, so nothing is known of its content. */
   readonly isUnread?: true
 }
 
-/** A document is read whole. */
+/** Maximum size of a JSON document, which is parsed in memory. */
 const MOST_JSON_BYTES = 4 * 1024 * 1024
 
 /**
- * Reads a kept file back, whole and once, in constant memory: its size and digest against its record, and what is in it against what
- * must be. Never throws for what is in the file. @throws DepotError when the store gives nothing
+ * Streams a stored file once, and checks its size and checksum against its record and its contents against `proof`.
+ * Problems with the file or the store are returned in `wrong`, not thrown.
  */
 export async function verifyArchive(
   store: Pick<Store, 'get' | 'opened'>,
-  asked: {
+  request: {
     readonly name: string
     readonly proof: Proof
     readonly known: StoredRecord | undefined
@@ -35,29 +35,29 @@ export async function verifyArchive(
   },
   progress?: Meter,
 ): Promise<VerifiedArchive> {
-  const { name, proof, known, secret } = asked
+  const { name, proof, known, secret } = request
   const hash = createHash('sha256')
   let size = 0
-  const at = { end: false }
-  const whole = (async function* (): Bytes {
+  const stream = { end: false }
+  const hashedBytes = (async function* (): Bytes {
     for await (const piece of store.get(name)) {
       hash.update(piece)
       size += piece.length
       progress?.add(piece.length)
       yield piece
     }
-    at.end = true
+    stream.end = true
   })()
   const wrong: string[] = []
   let names: readonly string[] = []
   let files: number | undefined
-  const inner = secret === undefined ? whole : store.opened(whole, secret)
+  const decrypted = secret === undefined ? hashedBytes : store.opened(hashedBytes, secret)
   try {
     if (proof.form === 'images') {
-      const images = await imagesIn(inner)
+      const images = await imagesIn(decrypted)
       files = images.files
-      wrong.push(...images.wrong.map(one => `${name}: ${one}`))
-    } else names = await (proof.form === 'tar' ? namesInTar(inner) : namesInJson(inner))
+      wrong.push(...images.wrong.map(problem => `${name}: ${problem}`))
+    } else names = await (proof.form === 'tar' ? namesInTar(decrypted) : namesInJson(decrypted))
   } catch (error) {
     if (!(error instanceof Corrupt)) {
       if (!(error instanceof StoreError)) throw error
@@ -75,7 +75,7 @@ export async function verifyArchive(
   const sha256 = hash.digest('hex')
   const entries = files ?? names.length
   if (known === undefined) wrong.unshift(`${name} has no record: it was never kept whole`)
-  else if (at.end && size < known.bytes)
+  else if (stream.end && size < known.bytes)
     wrong.unshift(`${name} is truncated: ${String(size)} of ${String(known.bytes)} bytes are there`)
   else if (sha256 !== known.sha256)
     wrong.unshift(
@@ -86,13 +86,13 @@ export async function verifyArchive(
       wrong.push(`${name} holds ${String(entries)} files, and at least ${String(proof.atLeast)} belong in it`)
     for (const entry of proof.entries) {
       const pattern = new RegExp(entry)
-      if (!names.some(one => pattern.test(one))) wrong.push(`${name} holds no file like ${entry}`)
+      if (!names.some(path => pattern.test(path))) wrong.push(`${name} holds no file like ${entry}`)
     }
   }
   return { bytes: size, sha256, entries, wrong }
 }
 
-/** Most names that are looked at: an archive of more is none of ours, and names take memory. */
+/** Maximum number of file names kept in memory. Real archives have far fewer. */
 const MOST_NAMES = 1_000_000
 
 async function namesInTar(bytes: Bytes): Promise<readonly string[]> {

@@ -7,103 +7,115 @@ import type { Failure } from './event.ts'
 import type { Observed } from './observe.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 
-/** A service that has just been restarted gets this long to be able to answer at all. */
+/** How long to retry an unreadable fact, so that a restarted service has time to respond. */
 const TELL_WITHIN_MS = 30_000
 const POLL_FIRST_MS = 500
 const POLL_MOST_MS = 5_000
-/** So what comes true is seen at most half a second and a tenth of the time later that it took. */
+/** Backoff factor. A change is noticed within 0.5 s plus a tenth of the time waited so far. */
 const POLL_GROWTH = 1.1
-/** What keeps all of it from being so may change meanwhile, and people want to know. */
+/** Interval for polling all checks, so that the progress display shows what is currently missing. */
 const ALL_MS = 30_000
-/** Less is the delay of a machine that is busy. */
+/** Minimum oversleep that counts as a clock jump. Shorter delays occur on a busy machine. */
 const LEAP_MS = 10_000
 const HELP = 'look at the host, then resume'
 
 /**
- * What the hosts say to all of these, asked now. @throws StepFailed or Unreachable when one could not be told for a while
- * @param along asked in the same breath, and may be left untold
+ * Reads the facts for these checks from the hosts, retrying for a while.
+ * @param prefetch extra checks for the same round trip, which may stay unknown
+ * @throws StepFailed or Unreachable if a fact stays unknown
  */
 export async function readChecks(
   checks: readonly Check[],
   context: StepContext,
-  along: readonly Check[] = [],
+  prefetch: readonly Check[] = [],
 ): Promise<Facts> {
   const { clock } = context.world
   let deadlineMs = clock.now() + TELL_WITHIN_MS
   for (;;) {
-    const seen = await context.unlessBroken(context.cache.ask([...checks, ...along]))
-    const untold = checks.find(check => !seen.facts.has(factKey(check)))
-    if (!untold) return seen.facts
-    const lost = seen.unreachable.get(untold.host)
-    if (clock.now() >= deadlineMs || lockedOut(lost)) {
-      if (lost) throw lost
-      const detail = `could not tell whether ${showCheck(untold)}${because(untold, seen)}`
-      throw new StepFailed({ why: 'unobservable', host: untold.host, detail, help: HELP })
+    const observed = await context.unlessBroken(context.cache.ask([...checks, ...prefetch]))
+    const unknown = checks.find(check => !observed.facts.has(factKey(check)))
+    if (!unknown) return observed.facts
+    const connectionError = observed.unreachable.get(unknown.host)
+    if (clock.now() >= deadlineMs || lockedOut(connectionError)) {
+      if (connectionError) throw connectionError
+      const detail = `could not tell whether ${showCheck(unknown)}${because(unknown, observed)}`
+      throw new StepFailed({ why: 'unobservable', host: unknown.host, detail, help: HELP })
     }
     deadlineMs += await rest(POLL_MOST_MS, context)
   }
 }
 
 /**
- * Waits until all checks hold. Answers undefined when they do, the failure when the time is over. Each answer takes time
- * from the host that is waited for. So only the last of what is missing is asked for, as it depends on those before, and all of it when that answer
- * changes.
- * @param or these are enough, too
+ * Polls until all checks are true. Returns undefined on success, or the failure after the timeout. To spare the host,
+ * only the last failing check is polled (it depends on the earlier ones) until its value changes.
+ * @param alternative checks that also end the wait once all of them are true
  */
 export async function waitUntil(
   step: Step,
   checks: readonly Check[],
   withinSeconds: number,
   context: StepContext,
-  or: readonly Check[] = [],
+  alternative: readonly Check[] = [],
 ): Promise<Failure | undefined> {
   const { clock } = context.world
   let startedMs = clock.now()
   const deadlineMs = (): number => startedMs + withinSeconds * 1000
   let pauseMs = POLL_FIRST_MS
-  let shown = ''
-  const onlyLooks = isOnlyLooking(step)
+  let lastStatus = ''
+  const isReadOnly = isOnlyLooking(step)
   for (;;) {
-    if (onlyLooks && context.stop.aborted) throw new StepFailed(stopped(step))
-    const seen = await context.unlessBroken(context.cache.ask([...checks, ...or]))
-    const open = checks.filter(check => !holds(check, seen.facts))
-    const [missing] = open
-    const last = open.at(-1)
-    if (!missing || !last || (or.length > 0 && or.every(check => holds(check, seen.facts)))) return undefined
+    if (isReadOnly && context.stop.aborted) throw new StepFailed(stopped(step))
+    const observed = await context.unlessBroken(context.cache.ask([...checks, ...alternative]))
+    const failing = checks.filter(check => !holds(check, observed.facts))
+    const [missing] = failing
+    const last = failing.at(-1)
+    if (
+      !missing ||
+      !last ||
+      (alternative.length > 0 && alternative.every(check => holds(check, observed.facts)))
+    )
+      return undefined
     const nowMs = clock.now()
     const elapsedSeconds = Math.round((nowMs - startedMs) / 1000)
-    const barred = open.find(({ host }) => lockedOut(seen.unreachable.get(host)))
-    if (nowMs >= deadlineMs() || barred) return notSo(barred ?? missing, seen, elapsedSeconds, context)
-    const value = seen.facts.get(factKey(missing))
-    const show = JSON.stringify([missing, value ?? null])
-    if (show !== shown) {
+    const lockedOutCheck = failing.find(({ host }) => lockedOut(observed.unreachable.get(host)))
+    if (nowMs >= deadlineMs() || lockedOutCheck)
+      return notSo(lockedOutCheck ?? missing, observed, elapsedSeconds, context)
+    const value = observed.facts.get(factKey(missing))
+    const status = JSON.stringify([missing, value ?? null])
+    if (status !== lastStatus) {
       context.record({ kind: 'waiting', step: step.id, for: missing, seen: value ?? null, elapsedSeconds })
     }
-    shown = show
-    const isAlone = checks.length > 1 && or.length === 0
-    const before = JSON.stringify(seen.facts.get(factKey(last)))
-    const saysNew = async (): Promise<boolean> => {
+    lastStatus = status
+    const pollsLastOnly = checks.length > 1 && alternative.length === 0
+    const before = JSON.stringify(observed.facts.get(factKey(last)))
+    const hasLastChanged = async (): Promise<boolean> => {
       const { facts, unreachable } = await context.unlessBroken(context.cache.ask([last]))
       return unreachable.size > 0 || JSON.stringify(facts.get(factKey(last))) !== before
     }
     do {
-      startedMs += await rest(Math.min(pauseMs, deadlineMs() - clock.now()), context, onlyLooks)
+      startedMs += await rest(Math.min(pauseMs, deadlineMs() - clock.now()), context, isReadOnly)
       pauseMs = Math.min(pauseMs * POLL_GROWTH, POLL_MOST_MS)
     } while (
-      isAlone &&
+      pollsLastOnly &&
       clock.now() < Math.min(nowMs + ALL_MS, deadlineMs()) &&
-      !(onlyLooks && context.stop.aborted) &&
-      !(await saysNew())
+      !(isReadOnly && context.stop.aborted) &&
+      !(await hasLastChanged())
     )
   }
 }
 
-function notSo(missing: Check, seen: Observed, elapsedSeconds: number, context: StepContext): Failure {
-  const lost = seen.unreachable.get(missing.host)
-  if (lost) return { why: 'unreachable', host: lost.host, detail: lost.message, help: lost.help }
-  const value = seen.facts.get(factKey(missing))
+function notSo(missing: Check, observed: Observed, elapsedSeconds: number, context: StepContext): Failure {
+  const connectionError = observed.unreachable.get(missing.host)
+  if (connectionError)
+    return {
+      why: 'unreachable',
+      host: connectionError.host,
+      detail: connectionError.message,
+      help: connectionError.help,
+    }
+  const value = observed.facts.get(factKey(missing))
   if (value === undefined) {
-    const detail = `for ${elapsedSeconds} s nobody could tell whether ${showCheck(missing)}${because(missing, seen)}`
+    const detail = `for ${elapsedSeconds} s nobody could tell whether ${showCheck(missing)}${because(missing, observed)}`
     return { why: 'unobservable', host: missing.host, detail, help: HELP }
   }
   const reason = reasonOf(missing, value, context)
@@ -111,14 +123,14 @@ function notSo(missing: Check, seen: Observed, elapsedSeconds: number, context: 
   return reason === undefined ? failure : { ...failure, reason }
 }
 
-/** What a fact has to say on an answer that is not the one that is needed. */
+/** Returns the fact's own explanation of an unexpected value, if the fact provides one. */
 export function reasonOf(check: Check, seen: Json, { world }: StepContext): string | undefined {
   return world.facts.get(check.fact)?.reason?.(seen, check.host)
 }
 
 /**
- * Gives the work of others that stands in the step's way its time (`Need`). They may also bring its goal about. Answers what still stands there.
- * What could not be told is left to whoever asks next.
+ * Waits for preconditions that have a timeout, which stand for operations that block the step. Stops early if the
+ * step's goal is met. Returns the failure if a precondition is still false. Unknown facts are not waited for.
  */
 export async function waitForOthers(
   step: Step,
@@ -136,19 +148,19 @@ export async function waitForOthers(
   throw new StepFailed(failure)
 }
 
-/** A step that changes nothing can be broken off at any time. */
+/** True if the step only waits, and so can be cancelled at any time. */
 export function isOnlyLooking({ run }: Pick<Step, 'run'>): boolean {
   return run.every(op => 'await' in op)
 }
 
-/** The run was to stop, and this step could at once. */
+/** Builds the failure for a step that was cancelled by a stop request. */
 export function stopped({ host }: Step, detail = 'stopped while it only waited'): Failure {
   return { why: 'interrupted', host, detail, help: 'resume', refused: true }
 }
 
 /**
- * Sleeps, and answers by how much the clock was put forward meanwhile: in that time nothing could come true.
- * @param mayStop not beyond the moment that the run shall stop
+ * Sleeps, and returns how far the clock jumped forward meanwhile, so that callers can extend their deadline.
+ * @param mayStop wake up early on a stop request
  */
 async function rest(
   ms: number,
@@ -162,43 +174,43 @@ async function rest(
   return leapMs < LEAP_MS ? 0 : leapMs
 }
 
-async function unlessStopped(doing: Promise<void>, stop: AbortSignal): Promise<void> {
+async function unlessStopped(promise: Promise<void>, stop: AbortSignal): Promise<void> {
   let end = (): void => undefined
   const stopping = new Promise<void>(resolve => {
     end = resolve
   })
   stop.addEventListener('abort', end, { once: true })
   try {
-    await Promise.race([doing, stopping])
+    await Promise.race([promise, stopping])
   } finally {
     stop.removeEventListener('abort', end)
   }
 }
 
-/** Trying again would change nothing, and can lock an account. */
-function lockedOut(lost: Unreachable | undefined): boolean {
-  return lost?.reason === 'auth' || lost?.reason === 'sudo' || lost?.reason === 'hostkey'
+/** True for login failures. Retrying would not help and could lock the account. */
+function lockedOut(error: Unreachable | undefined): boolean {
+  return error?.reason === 'auth' || error?.reason === 'sudo' || error?.reason === 'hostkey'
 }
 
-function because(check: Check, seen: Observed): string {
-  const why = seen.untold.get(factKey(check))
-  return why === undefined ? '' : `: ${why}`
+function because(check: Check, observed: Observed): string {
+  const reason = observed.untold.get(factKey(check))
+  return reason === undefined ? '' : `: ${reason}`
 }
 
-/** A controller whose engine has just started, or a server that has just come back, is seen to serve within this time. */
+/** Time that a UCP manager or a rebooted server needs to start serving again. */
 const BY_ITSELF_SECONDS = 180
 
 /**
- * Where all that is missing of a goal is what may come true by itself (`mayFollow`), it gets its time to. Answers whether the goal holds
- * then; when it does not, goal and requirements have been asked once more. @throws StepFailed and Unreachable as `readChecks` does
+ * Waits for the goal if all its failing checks may become true without action (`mayFollow`). Returns whether the goal
+ * is met. After an unsuccessful wait, the goal and the preconditions are read again.
  */
 export async function recoversByItself(step: Step, context: StepContext): Promise<boolean> {
   const { mayFollow, goal, requires, withinSeconds } = step
   if (mayFollow === undefined) return false
-  const known = context.cache.latest()
-  const missing = goal.filter(check => !holds(check, known))
-  const may = new Set(mayFollow.checks.map(check => JSON.stringify(check)))
-  if (!missing.every(check => may.has(JSON.stringify(check)))) return false
+  const facts = context.cache.latest()
+  const missing = goal.filter(check => !holds(check, facts))
+  const selfHealing = new Set(mayFollow.checks.map(check => JSON.stringify(check)))
+  if (!missing.every(check => selfHealing.has(JSON.stringify(check)))) return false
   if (!(await waitUntil(step, goal, Math.min(withinSeconds, BY_ITSELF_SECONDS), context))) return true
   await readChecks([...goal, ...requires], context)
   return goal.every(check => holds(check, context.cache.latest()))

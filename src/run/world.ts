@@ -5,52 +5,52 @@ import type { CopyImages } from './images.ts'
 import type { Bytes, Store } from './store.ts'
 import type { Redact } from './redact.ts'
 
-/** Time as the run sees it; virtual on the twin. */
+/** Source of time for a run. Simulated hosts use a virtual clock. */
 export interface Clock {
-  /** Milliseconds since 1970. */
+  /** Milliseconds since the Unix epoch. */
   now(): number
-  /** Milliseconds since some moment, whatever is done to the machine's clock. Absent: nobody can set this one. */
+  /** Monotonic milliseconds. Absent if `now` cannot jump. */
   passedMs?(): number
   sleep(ms: number): Promise<void>
 }
 
-/** What durations are measured with: a clock that is put forward ends no wait. */
+/** Returns monotonic time for measuring durations, unaffected by changes to the system clock. */
 export function passedMs(clock: Pick<Clock, 'now' | 'passedMs'>): number {
   return clock.passedMs?.() ?? clock.now()
 }
 
 export interface Stretch {
   readonly file: string
-  /** Of the whole file, as it was planned. */
+  /** Checksum of the whole file at planning time. */
   readonly sha256: Digest
-  /** In bytes, both. */
+  /** Offset and length in bytes. */
   readonly from: number
   readonly length: number
 }
 
-/** Everything a run needs of the outside, handed in. */
+/** External dependencies of a run, injected so that they can be simulated. */
 export interface World {
   readonly hosts: { readonly [name: HostName]: Host }
-  /** The id of the run, while one goes on. */
+  /** Id of the current run, if one is active. */
   readonly run?: string
   readonly connect: Connect
   readonly facts: ReadonlyMap<string, Fact>
-  /** @throws Error that names the reference when it cannot be resolved */
+  /** Resolves a secret reference. @throws Error that names the reference if it cannot be resolved */
   readonly secret: (reference: string) => string
-  /** The pinned file's text. @throws Error when it is gone or its digest is another */
+  /** Reads a local file as text. @throws Error if the file is missing or has a different checksum */
   readonly file: (file: string, sha256: Digest) => string
-  /** So many bytes of a large file beside the playbook, piece by piece. Absent: this world has none. @throws DepotError when they are not there */
-  readonly stream?: (what: Stretch) => Bytes
+  /** Streams a byte range of a large local file. @throws StoreError if the range cannot be read */
+  readonly stream?: (range: Stretch) => Bytes
   readonly ask: (question: string, answer: Json) => Promise<{ readonly by: string; readonly answer: Json }>
   readonly clock: Clock
   readonly redact: Redact
-  /** Opens a store. Absent: this world has none, and an op that needs one fails. @throws DepotError when it cannot be used at all */
+  /** Opens a backup store. If absent, ops that need a store fail. @throws StoreError if the store is unusable */
   readonly openStore?: (store: StoreAddress, sessions: Sessions) => Store
-  /** Copies images between registries. Absent: this world reaches none, and an op that wants it fails. */
+  /** Copies images between registries. If absent, copy ops fail. */
   readonly copyImages?: CopyImages
 }
 
-/** One session a host, made when first needed and used for the whole run. */
+/** Pool with one session per host, opened on first use and kept for the whole run. */
 export interface Sessions {
   /** @throws Unreachable */
   to(host: HostName): Promise<Session>
@@ -61,13 +61,13 @@ export function openSessions(hosts: World['hosts'], connect: Connect): Sessions 
   const open = new Map<HostName, Promise<Session>>()
   return {
     to(name) {
-      const known = open.get(name)
-      if (known) return known
+      const existing = open.get(name)
+      if (existing) return existing
       const host = hosts[name]
       if (!host) throw new Error(`no host is called ${name}`)
       const session = connect(host)
       open.set(name, session)
-      // A host that could not be reached may be tried again later.
+      // Forget a failed connection, so that the next call tries again.
       session.catch(() => open.delete(name))
       return session
     },

@@ -737,7 +737,11 @@ describe('a question to a person', () => {
     const a = scripted()
     expect(only(await go(planOf(asking), setting({ a })))).toMatchObject({
       state: 'failed',
-      failure: { why: 'interrupted', detail: 'nobody is there', help: 'resume where somebody can answer' },
+      failure: {
+        why: 'interrupted',
+        detail: 'nobody is there',
+        help: 'resume the run in a terminal, to answer the question',
+      },
     })
     expect(effects(a)).toEqual([])
   })

@@ -1,0 +1,73 @@
+import { Failing } from '../plan/failing.ts'
+import type { Plan, StepId } from '../plan/step.ts'
+import type { Event } from './event.ts'
+import { foldOn, type Run } from './fold.ts'
+import type { UntimedEvent } from './stepContext.ts'
+import type { World } from './world.ts'
+
+/** Records the events of a run, keeps the run's state up to date, and aborts the run if recording fails. */
+export class Recorder {
+  run: Run
+  /** True after a step failure that the plan does not tolerate. No further step may start. */
+  isHalted = false
+  /** Hosts whose failure the plan tolerates (`Step.mayFail`). */
+  readonly failing = new Failing()
+  /** Set by each step failure. The scheduler clears the flag once it has dropped the failed hosts' steps. */
+  hasNewFailure = false
+  private fatal: { readonly error: unknown } | undefined
+  /** Rejects each pending wait. Racing all waits against one shared promise would keep their results in memory. */
+  private readonly pendingWaits = new Set<(error: unknown) => void>()
+  private readonly plan: Plan
+  private readonly world: World
+  private readonly emit: (event: Event) => void
+
+  constructor(plan: Plan, run: Run, world: World, emit: (event: Event) => void) {
+    this.plan = plan
+    this.run = run
+    this.world = world
+    this.emit = emit
+  }
+
+  /** Timestamps, masks, applies and emits an event. */
+  readonly record = (untimed: UntimedEvent): void => {
+    if (this.fatal) throw this.fatal.error
+    try {
+      const event = this.world.redact.event({
+        at: new Date(this.world.clock.now()).toISOString(),
+        ...untimed,
+      })
+      this.run = foldOn(this.run, event)
+      if (event.kind === 'step-failed') this.noteFailure(event.step)
+      this.emit(event)
+    } catch (error) {
+      this.abort(error)
+      throw error
+    }
+  }
+
+  /** Awaits a promise, but rejects as soon as the run is aborted by a fatal error. */
+  readonly unlessBroken = async <T>(promise: Promise<T>): Promise<T> => {
+    let rejectWait: (error: unknown) => void = () => undefined
+    const aborted = new Promise<never>((_, reject) => {
+      rejectWait = reject
+    })
+    this.pendingWaits.add(rejectWait)
+    if (this.fatal) rejectWait(this.fatal.error)
+    try {
+      return await Promise.race([promise, aborted])
+    } finally {
+      this.pendingWaits.delete(rejectWait)
+    }
+  }
+
+  abort(error: unknown): void {
+    this.fatal ??= { error }
+    for (const rejectWait of this.pendingWaits) rejectWait(this.fatal.error)
+  }
+
+  private noteFailure(stepId: StepId): void {
+    const step = this.plan.steps.find(({ id }) => id === stepId)
+    if (step === undefined || !this.failing.tolerates(step)) this.isHalted = true
+    this.hasNewFailure = true
+  }
+}

@@ -1,0 +1,198 @@
+import { goOn } from '../plan/failing.ts'
+import type { Plan, Step, StepId } from '../plan/step.ts'
+import { runBatch } from './batch.ts'
+import { batchable } from './batchable.ts'
+import type { Held } from './event.ts'
+import type { ExecuteOptions } from './execute.ts'
+import type { StepRun, StepState } from './fold.ts'
+import type { Recorder } from './recorder.ts'
+import { goalHolds, runStep } from './runStep.ts'
+import {
+  type Doubts,
+  doubts,
+  hasRoom,
+  heldBy,
+  isDue,
+  mostAwaited,
+  neverBegun,
+  soonAsked,
+  votersOf,
+} from './schedule.ts'
+import type { StepContext } from './stepContext.ts'
+
+/** Starts each step as soon as its dependencies, its host, its lane and the quorums allow (see schedule.ts). */
+export class Scheduler {
+  /** Steps that have not started yet, in priority order. */
+  private readonly waiting: Map<StepId, Step>
+  private readonly running = new Map<StepId, { readonly step: Step; readonly ended: Promise<void> }>()
+  /** Steps in doubt may still be running on their hosts, so they block other steps until they are resolved. */
+  private readonly inDoubt: Doubts
+  private readonly inBatch = new Set<StepId>()
+  /** Steps that a batch could not handle and that must run individually. */
+  private readonly unbatchable = new Set<StepId>()
+  /** With `oneByOne`: steps whose jobs the host has already prepared. */
+  private readonly prepared = new Set<StepId>()
+  /** Dependencies of the remaining steps after the steps of failed hosts were dropped. */
+  private readonly reducedNeeds = new Map<StepId, readonly StepId[]>()
+  private droppedCount = 0
+  /** True if the quorums were queried again and no step has started since. */
+  private hasRecounted = false
+  private readonly plan: Plan
+  private readonly recorder: Recorder
+  private readonly options: ExecuteOptions
+  private readonly context: StepContext
+
+  constructor(
+    plan: Plan,
+    recorder: Recorder,
+    services: Pick<StepContext, 'world' | 'sessions' | 'cache'>,
+    options: ExecuteOptions,
+  ) {
+    this.plan = plan
+    this.recorder = recorder
+    this.options = options
+    const unfinished = mostAwaited(plan.steps).filter(step => this.stateOf(step.id) !== 'done')
+    this.waiting = new Map(unfinished.map(step => [step.id, step]))
+    this.inDoubt = doubts(
+      unfinished.filter(step => this.stateOf(step.id) === 'in-doubt'),
+      this.waiting,
+    )
+    const checksToPrefetch = soonAsked(plan)
+    this.context = {
+      ...services,
+      runId: options.runId,
+      continued: options.continued ?? new Set(),
+      soonAsked: step => {
+        const isAnyStepActing = [...this.running.keys()].some(id => this.stateOf(id) !== 'waiting')
+        return isAnyStepActing ? [] : checksToPrefetch(step, recorder.run, services.cache)
+      },
+      record: recorder.record,
+      stop: options.signal,
+      unlessBroken: recorder.unlessBroken,
+    }
+  }
+
+  /** Runs steps until no step is running and no further step can start. */
+  async runSteps(): Promise<{ readonly unstartedCount: number; readonly held: readonly Held[] }> {
+    const { recorder, options, running } = this
+    const { cache } = this.context
+    const runningSteps = (): Promise<void>[] => [...running.values()].map(({ ended }) => ended)
+    try {
+      for (;;) {
+        if (recorder.hasNewFailure && !recorder.isHalted) this.dropStepsOfFailedHosts()
+        if (options.atRest && this.isAtRest()) options.atRest(recorder.run, cache)
+        const held = this.startReadySteps()
+        if (running.size > 0) {
+          await Promise.race(runningSteps())
+          continue
+        }
+        // The quorum counts may be stale. Before giving up on held steps, check once whether members are back.
+        const voters = votersOf(this.plan, held)
+        if (this.hasRecounted || cache.isFresh(voters))
+          return { unstartedCount: this.waiting.size + this.droppedCount, held }
+        this.hasRecounted = true
+        await cache.ask(voters)
+      }
+    } finally {
+      await Promise.allSettled(runningSteps())
+    }
+  }
+
+  /** Starts every step that may start now. Returns the steps that were held back to protect a quorum. */
+  private startReadySteps(): readonly Held[] {
+    const { recorder, options, running } = this
+    const held: Held[] = []
+    for (const step of this.waiting.values()) {
+      if (options.signal.aborted || recorder.isHalted || running.size >= options.width) break
+      if (this.inBatch.has(step.id)) continue
+      const before = recorder.run.steps.get(step.id)
+      if (!before || !isDue(this.reducedNeeds.get(step.id) ?? step.needs, recorder.run)) continue
+      if (step.barrier) {
+        recorder.record({ kind: 'step-done', step: step.id, how: 'already' })
+        this.waiting.delete(step.id)
+        continue
+      }
+      const active = [...[...running.values()].map(entry => entry.step), ...this.inDoubt.beside(step)]
+      if (!hasRoom(step, active)) continue
+      const hold = heldBy(step, active, this.plan, this.context.cache)
+      if (hold) held.push(hold)
+      else this.start(step, before)
+    }
+    return held
+  }
+
+  private start(step: Step, before: StepRun): void {
+    this.hasRecounted = false
+    const batch = this.findBatch(step, before)
+    const ended = (batch.length === 0 ? this.runAlone(step, before) : this.runAsBatch(batch))
+      .catch((error: unknown) => {
+        this.recorder.abort(error)
+        throw error
+      })
+      .finally(() => this.running.delete(step.id))
+    this.running.set(step.id, { step, ended })
+  }
+
+  /** Returns the batch that begins with this step, or an empty list if the step must run individually. */
+  private findBatch(step: Step, before: StepRun): readonly Step[] {
+    const { cache, world } = this.context
+    const isGoalMet = step.goal.length > 0 && cache.isFresh(step.goal) && goalHolds(step, cache)
+    if (before.state !== 'waiting' || isGoalMet) return []
+    const candidates = this.prepared.has(step.id) ? [step] : this.waiting.values()
+    return batchable(step, candidates, this.recorder.run, world, id => this.unbatchable.has(id))
+  }
+
+  private async runAlone(step: Step, before: StepRun): Promise<void> {
+    this.waiting.delete(step.id)
+    this.inDoubt.resolve(step)
+    await runStep(step, before, this.context)
+    if (this.recorder.run.steps.get(step.id)?.failure?.why === 'exit')
+      recordUnstartedSteps(step, this.plan, this.recorder)
+  }
+
+  private async runAsBatch(batch: readonly Step[]): Promise<void> {
+    const steps = this.options.oneByOne ? batch.slice(0, 1) : batch
+    const later = batch.slice(steps.length)
+    for (const { id } of later) this.prepared.add(id)
+    for (const { id } of steps) this.inBatch.add(id)
+    const attemptOf = (id: StepId): number => this.recorder.run.steps.get(id)?.attempt ?? 0
+    for (const id of await runBatch(steps, attemptOf, this.context, later)) this.unbatchable.add(id)
+    for (const { id } of steps) {
+      this.inBatch.delete(id)
+      if (this.stateOf(id) !== 'waiting') this.waiting.delete(id)
+    }
+  }
+
+  private dropStepsOfFailedHosts(): void {
+    this.recorder.hasNewFailure = false
+    const remaining = goOn(this.plan, this.recorder.failing.hosts(), id => this.stateOf(id) === 'done')
+    this.reducedNeeds.clear()
+    for (const { id, needs } of remaining) this.reducedNeeds.set(id, needs)
+    for (const id of [...this.waiting.keys()]) {
+      if (this.reducedNeeds.has(id) || this.inBatch.has(id)) continue
+      this.waiting.delete(id)
+      this.droppedCount += 1
+    }
+  }
+
+  /** True if no step is running and the scheduler holds no state beyond the run and the fact cache. */
+  private isAtRest(): boolean {
+    return (
+      this.running.size === 0 &&
+      !this.recorder.isHalted &&
+      this.recorder.failing.hosts().length === 0 &&
+      !this.options.signal.aborted &&
+      [...this.waiting.keys()].every(id => !this.unbatchable.has(id) && !this.prepared.has(id))
+    )
+  }
+
+  private stateOf(id: StepId): StepState | undefined {
+    return this.recorder.run.steps.get(id)?.state
+  }
+}
+
+/** Records that the steps queued behind an incomplete step in the same batch never started. */
+export function recordUnstartedSteps(incomplete: Step, plan: Plan, { run, record }: Recorder): void {
+  const steps = neverBegun(incomplete, plan, run)
+  if (steps.length > 0) record({ kind: 'came-back', host: incomplete.host, steps })
+}
