@@ -20,7 +20,7 @@ import { completeSetsOf, type SeenSet, seenSet, seenSets, sumsIn } from './reach
 import { Quit } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
 
-/** A playbook with its store open. */
+/** A playbook together with its opened backup store. */
 export interface OpenBackups {
   readonly playbook: ValidPlaybook
   readonly spec: BackupSpec
@@ -29,14 +29,17 @@ export interface OpenBackups {
   readonly sessions: Sessions
 }
 
-/** Opens the store of a playbook. @throws Quit when the playbook says nothing on backups, or secrets are missing */
+/** Opens a playbook's backup store. @throws Quit if the playbook has no backup section, or secrets are missing */
 export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
   const playbook = await loadValidPlaybook(file, io)
   const spec = specOf(playbook)
   const { topology, folder } = playbook
   const { hosts, ssh } = topology
-  const over = 'host' in spec.store ? [hosts] : []
-  const secret = await fetchSecrets(secretsIn([over, spec.store, spec.passphrase]), { env: io.env, folder })
+  const storeHosts = 'host' in spec.store ? [hosts] : []
+  const secret = await fetchSecrets(secretsIn([storeHosts, spec.store, spec.passphrase]), {
+    env: io.env,
+    folder,
+  })
   const world = connectWorld({ hosts, ssh, folder, products, secret, may: 'change', io })
   const sessions = openSessions(hosts, world.connect)
   return {
@@ -48,44 +51,44 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
   }
 }
 
-/** @throws Quit when the playbook says nothing on backups */
+/** Returns the playbook's backup settings. @throws Quit if there are none, or if there is nothing to back up */
 export function specOf({ topology, file }: Pick<ValidPlaybook, 'topology' | 'file'>): BackupSpec {
   const { backup, registry } = topology
   if (backup !== undefined && (swarmIn(topology) ?? registry) !== undefined) {
     if (swarmIn(topology) !== undefined || registry?.mirrorOf === undefined) return backup
     throw new Quit(
       'usage',
-      `a mirror has nothing of its own: its images are those of ${registry.mirrorOf.url}`,
+      `a registry mirror cannot be backed up: it only caches the images of ${registry.mirrorOf.url}`,
       'back up that registry',
     )
   }
   throw new Quit(
     'usage',
     topology.backup === undefined
-      ? `${basename(file)} says nothing on backups`
+      ? `${basename(file)} has no 'backup' section`
       : `${basename(file)} declares neither UCP nor a swarm nor a registry: there is nothing to back up`,
-    "add a section 'backup': where to, and what becomes of the images",
+    "add a 'backup' section that says where to store backups and how to treat the images",
   )
 }
 
-/** The products that make a set of this name of a cluster. */
+/** Returns the products that plan the creation of a backup set with this name. */
 export function productsForSet({ path }: ValidPlaybook, set: string): readonly Product[] {
   return createProducts(set, { playbook: { file: basename(path), sha256: sha256Of(path) } })
 }
 
 /**
- * Reads a whole set. Answers what is wrong with it, each by the name of the file; nothing is wrong with a set that may be restored.
- * @param said called with each file as it has been read
+ * Reads every file of a backup set and returns the problems found. A set without problems can be restored.
+ * @param log receives one line per verified file
  */
 export async function wrongWith(
   { store, spec, secret }: Pick<OpenBackups, 'store' | 'spec' | 'secret'>,
-  seen: SeenSet,
-  said: (line: string) => void = () => undefined,
+  summary: SeenSet,
+  log: (line: string) => void = () => undefined,
 ): Promise<readonly string[]> {
-  const { name, set } = seen
-  if (set === undefined || seen.missing.length > 0)
-    return seen.missing.map(why => `set ${name} is incomplete: ${why}`)
-  const wrong: string[] = []
+  const { name, set } = summary
+  if (set === undefined || summary.missing.length > 0)
+    return summary.missing.map(why => `set ${name} is incomplete: ${why}`)
+  const problems: string[] = []
   const { passphrase } = spec
   if (set.ucp.encrypted && passphrase === undefined)
     return [`ucp.tar of set ${name} is encrypted by UCP, and the playbook names no backup.passphrase`]
@@ -100,76 +103,90 @@ export async function wrongWith(
   const sums = sumsIn((await store.text(`${name}/SHA256SUMS`)) ?? '')
   for (const { file, proof } of files) {
     const path = `${name}/${file}`
-    const known = await readRecord(store, path)
-    const text = proof.passphrase === undefined ? undefined : secret(proof.passphrase.secret)
-    const proven = await verifyArchive(store, {
+    const record = await readRecord(store, path)
+    const passphraseText = proof.passphrase === undefined ? undefined : secret(proof.passphrase.secret)
+    const result = await verifyArchive(store, {
       name: path,
       proof,
-      known,
-      ...(text !== undefined && { secret: text }),
+      known: record,
+      ...(passphraseText !== undefined && { secret: passphraseText }),
     })
     const listed = sums.get(file)
-    if (proven.wrong.length === 0 && listed !== proven.sha256)
-      wrong.push(`${path} is not the file that SHA256SUMS names`)
-    wrong.push(...proven.wrong)
-    said(
-      `${path}: ${proven.wrong.length === 0 ? `${String(proven.entries)} entries, sha256 ${proven.sha256}` : 'refused'}`,
+    if (result.wrong.length === 0 && listed !== result.sha256)
+      problems.push(`${path} is not the file that SHA256SUMS names`)
+    problems.push(...result.wrong)
+    log(
+      `${path}: ${result.wrong.length === 0 ? `${String(result.entries)} entries, sha256 ${result.sha256}` : 'refused'}`,
     )
   }
-  return wrong
+  return problems
 }
 
-/** A set that may be restored, read whole. @throws Quit that names what is wrong with it @param name the newest complete one without */
+/**
+ * Verifies a backup set for a restore.
+ * @param name the set to use; defaults to the newest complete set
+ * @throws Quit that lists the problems of the set
+ */
 export async function verifiedSet(
   opened: Pick<OpenBackups, 'store' | 'spec' | 'secret' | 'playbook'>,
   name: string | undefined,
-  said?: (line: string) => void,
+  log?: (line: string) => void,
 ): Promise<Found> {
   const { spec } = opened
   const { file } = opened.playbook
-  const seen = await orQuit(chosenSet(opened, name))
-  const wrong = await orQuit(wrongWith(opened, seen, said))
-  const { set } = seen
-  if (set === undefined || wrong.length > 0)
+  const summary = await orQuit(chosenSet(opened, name))
+  const problems = await orQuit(wrongWith(opened, summary, log))
+  const { set } = summary
+  if (set === undefined || problems.length > 0)
     throw new Quit(
       'refused',
-      `set ${seen.name} is refused, and nothing was touched\n${wrong.map(one => `  ${one}`).join('\n')}`,
-      `runbook backup list ${file} names others; --set NAME takes one`,
+      `set ${summary.name} is refused, and nothing was touched\n${problems.map(problem => `  ${problem}`).join('\n')}`,
+      `runbook backup list ${file} lists the other sets; choose one with --set NAME`,
     )
   return {
     set,
     store: spec.store,
     sha256: Object.fromEntries(
-      seen.parts.flatMap(({ part, record }) => (record ? [[part, record.sha256]] : [])),
+      summary.parts.flatMap(({ part, record }) => (record ? [[part, record.sha256]] : [])),
     ),
-    imagesMb: Math.ceil((seen.parts.find(one => one.part === 'images')?.record?.bytes ?? 0) / 1024 ** 2),
+    imagesMb: Math.ceil(
+      (summary.parts.find(entry => entry.part === 'images')?.record?.bytes ?? 0) / 1024 ** 2,
+    ),
     ...(set.ucp.encrypted && spec.passphrase && { passphrase: spec.passphrase }),
     spool: spec.spool,
   }
 }
 
-/** The set that is meant: by name, or the newest complete one of this cluster. @throws Quit when there is none @throws DepotError */
+/** Returns the named set, or else the newest complete set of this cluster. @throws Quit if there is no such set */
 export async function chosenSet(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
   name: string | undefined,
 ): Promise<SeenSet> {
   if (name !== undefined && !/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name))
-    throw new Quit('usage', `'${name}' is no name of a set`, `runbook backup list ${file}`)
+    throw new Quit('usage', `'${name}' is not a valid name for a backup set`, `runbook backup list ${file}`)
   if (name !== undefined) {
     const names = await store.folders()
     if (names.includes(name)) return seenSet(store, name)
-    throw new Quit('usage', `there is no set ${name}`, `runbook backup list ${file} names those there are`)
+    throw new Quit(
+      'usage',
+      `there is no backup set ${name}`,
+      `runbook backup list ${file} shows the existing sets`,
+    )
   }
   const all = await seenSets(store)
   const found = completeSetsOf(topology, all)[0] ?? all[0]
   if (found) return found
-  throw new Quit('refused', 'the store holds no set', `runbook backup create ${file} makes one`)
+  throw new Quit(
+    'refused',
+    'the backup store contains no backup set',
+    `runbook backup create ${file} makes one`,
+  )
 }
 
 /**
- * Managers remember which sets were made; whether one is still there only its store says. Where this machine has no key to the store, does not reach it, or
- * the store is a folder of another machine, nothing can be told here: that is said, and the person who is asked next decides.
- * @throws Quit when the set that a plan leans on is not in its store any more, or not whole
+ * Checks that the backup set that a plan relies on is still in the store. The managers only remember that it was
+ * made. If the store cannot be read from this machine, prints a warning and leaves the decision to the operator.
+ * @throws Quit if the set is missing or incomplete
  */
 export async function requireSetKept(set: string, playbook: ValidPlaybook, io: Io): Promise<void> {
   const { store } = specOf(playbook)
@@ -184,12 +201,12 @@ export async function requireSetKept(set: string, playbook: ValidPlaybook, io: I
   if (missing.length === 0) return
   throw new Quit(
     'refused',
-    `the plan does what cannot be undone, and backup ${set}, which the managers remember, is not whole in ${showStore(store)}: ${missing.join('; ')}`,
-    `runbook backup create ${quote(playbook.file)}, then again; or accept the finding that names this backup, with the reason why none is needed; nothing was changed`,
+    `the plan has irreversible steps, and backup ${set}, which the managers have on record, is incomplete in ${showStore(store)}: ${missing.join('; ')}`,
+    `runbook backup create ${quote(playbook.file)}, then run this command again; or accept the finding that names this backup, with the reason why no backup is needed; nothing was changed`,
   )
 }
 
-/** What a set lacks in its store. @throws DepotError, Quit when the store cannot be asked */
+/** Lists what a set lacks in the store. @throws StoreError or Quit if the store cannot be read */
 async function missingOf(
   set: string,
   { path }: ValidPlaybook,
@@ -206,10 +223,9 @@ async function missingOf(
   }
 }
 
-/** What a store could not do, as an end of the command. */
-export async function orQuit<T>(doing: Promise<T>): Promise<T> {
+export async function orQuit<T>(operation: Promise<T>): Promise<T> {
   try {
-    return await doing
+    return await operation
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
     throw new Quit('refused', error.message, error.help)
@@ -217,28 +233,27 @@ export async function orQuit<T>(doing: Promise<T>): Promise<T> {
 }
 
 /**
- * Removes what `backup.keep` lets go: complete sets beyond so many, and what never became one before them. Never the newest complete one, and
- * nothing that is not of this cluster: others may use the same store, also under the same name, and the sets of one that is no more are all
- * that is left of it.
- * @param made the set that was made just now
+ * Deletes the sets that are older than the newest `backup.keep` complete sets. Only sets of this very cluster are
+ * deleted: other clusters may share the store and even the name, and their sets may be all that is left of them.
+ * @param createdName the set that was just created
  */
-export async function pruneBackups(file: string, made: string, io: Io): Promise<void> {
+export async function pruneBackups(file: string, createdName: string, io: Io): Promise<void> {
   const opened = await openBackups(file, io)
   try {
     const { keep } = opened.spec
     if (keep === undefined) return
     const sets = await orQuit(seenSets(opened.store))
-    const ours = sets.find(({ name }) => name === made)?.set
-    if (!ours || identityOf(ours) === '') return
-    const all = sets.filter(
-      ({ set }) => set?.cluster === ours.cluster && identityOf(set) === identityOf(ours),
+    const created = sets.find(({ name }) => name === createdName)?.set
+    if (!created || identityOf(created) === '') return
+    const clusterSets = sets.filter(
+      ({ set }) => set?.cluster === created.cluster && identityOf(set) === identityOf(created),
     )
-    const complete = all.filter(one => one.missing.length === 0)
-    const oldest = complete.slice(0, keep).at(-1)
-    if (oldest === undefined || complete.length < keep) return
-    for (const one of all.slice(all.indexOf(oldest) + 1)) {
-      await orQuit(opened.store.remove(one.name))
-      io.err(`removed set ${one.name}: ${String(keep)} newer complete ones are kept\n`)
+    const complete = clusterSets.filter(entry => entry.missing.length === 0)
+    const oldestKept = complete.slice(0, keep).at(-1)
+    if (oldestKept === undefined || complete.length < keep) return
+    for (const entry of clusterSets.slice(clusterSets.indexOf(oldestKept) + 1)) {
+      await orQuit(opened.store.remove(entry.name))
+      io.err(`removed set ${entry.name}: ${String(keep)} newer complete ones are kept\n`)
     }
   } finally {
     await opened.sessions.closeAll()

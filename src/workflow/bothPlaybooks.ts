@@ -4,60 +4,66 @@ import type { RegistrySpec, Topology } from '../playbook/topology.ts'
 import type { ValidPlaybook } from './reach/load.ts'
 import { Quit } from './terminal/exit.ts'
 
-/** DTR's playbook and the open registry's, as one run sees them. */
+/** The DTR playbook and the registry playbook of a migration, merged for one run. */
 export interface BothPlaybooks {
-  /** DTR's, with the hosts of both. */
+  /** The DTR playbook, with the hosts of both playbooks. */
   readonly old: ValidPlaybook
-  /** The other one, with the same hosts; its files and secrets are named as from the folder of DTR's. */
+  /** The registry playbook, with the same hosts. Its file paths are relative to the DTR playbook's folder. */
   readonly young: Topology
   readonly spec: RegistrySpec
 }
 
-/** @throws Quit when they are not such two, or one name stands for two hosts */
-export function bothPlaybooks(old: ValidPlaybook, young: ValidPlaybook): BothPlaybooks {
-  if (old.topology.dtr === undefined || old.topology.ucp === undefined)
-    throw new Quit('usage', `${old.file} has no 'dtr'`, 'runbook migrate DTR.yml --to REGISTRY.yml')
-  const moved = rebased(young.topology, young.folder, old.folder)
-  const { registry: spec } = moved
+/** Merges the two playbooks of a migration. @throws Quit if either is of the wrong kind, or their hosts conflict */
+export function bothPlaybooks(source: ValidPlaybook, target: ValidPlaybook): BothPlaybooks {
+  if (source.topology.dtr === undefined || source.topology.ucp === undefined)
+    throw new Quit('usage', `${source.file} has no 'dtr'`, 'runbook migrate DTR.yml --to REGISTRY.yml')
+  const rebasedTarget = rebased(target.topology, target.folder, source.folder)
+  const { registry: spec } = rebasedTarget
   if (spec === undefined)
     throw new Quit(
       'usage',
-      `${young.file} has no 'registry'`,
+      `${target.file} has no 'registry'`,
       'write a playbook for the open registry, and apply it: docs/registry.md',
     )
   if (spec.mirrorOf !== undefined)
-    throw new Quit('usage', `${young.file} declares a mirror, which takes no images`, "delete 'mirrorOf'")
-  const hosts = merged(old, { ...young, topology: moved })
-  requireOwnBalancer(old, young)
-  const { ssh } = old.topology
-  const known = [...(ssh.knownHostsFiles ?? []), ...(moved.ssh.knownHostsFiles ?? [])]
-  const open = { ...moved.ssh.open, ...ssh.open }
+    throw new Quit(
+      'usage',
+      `${target.file} declares a registry mirror, and images cannot be pushed to a mirror`,
+      "delete 'mirrorOf'",
+    )
+  const hosts = merged(source, { ...target, topology: rebasedTarget })
+  requireOwnBalancer(source, target)
+  const { ssh } = source.topology
+  const knownHostsFiles = [...(ssh.knownHostsFiles ?? []), ...(rebasedTarget.ssh.knownHostsFiles ?? [])]
+  const open = { ...rebasedTarget.ssh.open, ...ssh.open }
   return {
     old: {
-      ...old,
+      ...source,
       topology: {
-        ...old.topology,
+        ...source.topology,
         hosts,
         ssh: {
           ...ssh,
-          ...(known.length > 0 && { knownHostsFiles: [...new Set(known)] }),
+          ...(knownHostsFiles.length > 0 && { knownHostsFiles: [...new Set(knownHostsFiles)] }),
           ...(Object.keys(open).length > 0 && { open }),
         },
       },
     },
-    young: { ...moved, hosts },
+    young: { ...rebasedTarget, hosts },
     spec,
   }
 }
 
-function merged(old: ValidPlaybook, young: ValidPlaybook): Topology['hosts'] {
-  const [a, b] = [old.topology.hosts, young.topology.hosts]
-  const other = Object.keys(b).find(name => a[name] !== undefined && !isSame(a[name], b[name]))
-  if (other === undefined) return { ...b, ...a }
+function merged(source: ValidPlaybook, target: ValidPlaybook): Topology['hosts'] {
+  const [sourceHosts, targetHosts] = [source.topology.hosts, target.topology.hosts]
+  const conflicting = Object.keys(targetHosts).find(
+    name => sourceHosts[name] !== undefined && !isSame(sourceHosts[name], targetHosts[name]),
+  )
+  if (conflicting === undefined) return { ...targetHosts, ...sourceHosts }
   throw new Quit(
     'usage',
-    `'${other}' is ${a[other]?.address ?? '?'} in ${old.file}, and ${b[other]?.address ?? '?'} in ${young.file}`,
-    'give the host another name in one of them',
+    `'${conflicting}' is ${sourceHosts[conflicting]?.address ?? '?'} in ${source.file}, and ${targetHosts[conflicting]?.address ?? '?'} in ${target.file}`,
+    'rename the host in one of the two playbooks',
   )
 }
 
@@ -65,36 +71,36 @@ function isSame(a: Host, b: Host | undefined): boolean {
   return a.address === b?.address && a.port === b.port
 }
 
-/** Each playbook writes the whole configuration of its balancers. */
-function requireOwnBalancer(old: ValidPlaybook, young: ValidPlaybook): void {
-  const placesOf = ({ topology: { hosts, loadBalancer: spec } }: ValidPlaybook): readonly string[] =>
+/** Rejects a shared load balancer, because each playbook overwrites the balancer's whole configuration. */
+function requireOwnBalancer(source: ValidPlaybook, target: ValidPlaybook): void {
+  const balancerAddresses = ({ topology: { hosts, loadBalancer: spec } }: ValidPlaybook): readonly string[] =>
     (spec === undefined || spec.kind === 'external' ? [] : spec.hosts).map(
       host => hosts[host]?.address ?? host,
     )
-  const taken = placesOf(old)
-  const shared = placesOf(young).find(address => taken.includes(address))
+  const taken = balancerAddresses(source)
+  const shared = balancerAddresses(target).find(address => taken.includes(address))
   if (shared === undefined) return
   throw new Quit(
     'usage',
-    `both playbooks configure the balancer on ${shared}: whichever is applied last takes the other's clients off the net`,
-    `take 'loadBalancer' out of ${young.file}, or give it balancers of its own; ${old.file} leads the clients over`,
+    `both playbooks configure the balancer on ${shared}: applying one would disconnect the clients of the other`,
+    `remove 'loadBalancer' from ${target.file}, or give it separate balancers; the balancer of ${source.file} redirects the clients`,
   )
 }
 
-/** The same value with every file, and every secret in a file, named from another folder. */
+/** Rewrites all relative paths of files and secret files in a value, from one base folder to another. */
 function rebased<T>(value: T, from: string, to: string): T {
-  const moved = (path: string): string =>
+  const rebase = (path: string): string =>
     isAbsolute(path) || from === to ? path : relative(to, join(from, path))
-  const visit = (one: unknown): unknown => {
-    if (Array.isArray(one)) return one.map(visit)
-    if (typeof one !== 'object' || one === null) return one
-    const seen = Object.fromEntries(Object.entries(one).map(([name, member]) => [name, visit(member)]))
-    if (typeof seen['file'] === 'string' && typeof seen['sha256'] === 'string')
-      seen['file'] = moved(seen['file'])
+  const visit = (node: unknown): unknown => {
+    if (Array.isArray(node)) return node.map(visit)
+    if (typeof node !== 'object' || node === null) return node
+    const copy = Object.fromEntries(Object.entries(node).map(([name, member]) => [name, visit(member)]))
+    if (typeof copy['file'] === 'string' && typeof copy['sha256'] === 'string')
+      copy['file'] = rebase(copy['file'])
     const [, kind, path] =
-      /^(file|age):(.+)$/s.exec(typeof seen['secret'] === 'string' ? seen['secret'] : '') ?? []
-    if (kind !== undefined && path !== undefined) seen['secret'] = `${kind}:${moved(path)}`
-    return seen
+      /^(file|age):(.+)$/s.exec(typeof copy['secret'] === 'string' ? copy['secret'] : '') ?? []
+    if (kind !== undefined && path !== undefined) copy['secret'] = `${kind}:${rebase(path)}`
+    return copy
   }
   return visit(value) as T
 }

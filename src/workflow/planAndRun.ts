@@ -22,7 +22,7 @@ import { passOf, requireUnlocked, requireUnlockedBefore } from './runs/lock.ts'
 import { requireEnded } from './runs/mayResume.ts'
 import { nextAfterFailure, pinnedBranches } from './runs/outdated.ts'
 import { afterFailure } from './runs/rollback.ts'
-import { keptRun, type Maker, newRun, nextAfter, type Origin, typedRun } from './runs/runFolder.ts'
+import { type Kept, keptRun, type Maker, newRun, nextAfter, type Origin, typedRun } from './runs/runFolder.ts'
 import { lockAndRun, scopeOf } from './runs/runLocked.ts'
 import { movingSteps } from './terminal/consent.ts'
 import { exits, Quit } from './terminal/exit.ts'
@@ -31,58 +31,58 @@ import type { OnFailure, OutputKind } from './terminal/options.ts'
 import { secondsOf } from './terminal/seconds.ts'
 import { requireTrustedJob } from './terminal/trusted.ts'
 
-/** What every command takes that shows a plan and runs it. */
+/** Options shared by all commands that show a plan and run it. */
 export interface RunArgs {
   readonly dryRun: boolean
   readonly output: OutputKind
   readonly parallel: number
-  /** Await each step before the next is sent to its host. */
+  /** Limits each batch to one step. */
   readonly oneByOne?: boolean
   readonly runsDir: string
-  /** How long to wait for hosts that somebody else holds. Default: not at all. */
+  /** How long to wait for hosts that another run holds. By default there is no wait. */
   readonly lockTimeout?: string
-  /** Why it runs although the hosts are frozen. */
+  /** The operator's reason for running although the hosts are frozen. */
   readonly despiteFreeze?: string
   readonly onFailure?: OnFailure
-  /** Runs that this one winds up: what they hold is ours. */
+  /** Ids of the runs that this run replaces. Their locks are taken over. */
   readonly continues?: readonly string[]
 }
 
-/** Where all have to answer. */
-const GONE = '; what is gone for good: take it out of `hosts`, and name it under absent.nodes'
+/** Help for an unreachable host, for commands that need all hosts. */
+const GONE = '; if a host is gone for good, remove it from `hosts` and list it under absent.nodes'
 
-/** A playbook, what to make of it, and who has to agree. */
+/** Describes what a command wants planned, and how the plan is approved. */
 export interface PlanRequest {
   readonly playbook: ValidPlaybook
   readonly of: readonly Product[]
-  /** What a new plan of the rest would be made by. Absent: `apply`. */
+  /** The command that makes the plan, stored for `resume --replan`. Absent for `apply`. */
   readonly by?: Maker
-  /** SSH keys that the hosts must show. */
+  /** SSH host keys that the hosts must present. */
   readonly pins?: Pins
-  /** Hosts that need not answer. Absent: all must, and nobody can choose otherwise. */
+  /** Hosts that may be unreachable. If absent, all hosts must respond and `--without` is not suggested. */
   readonly maySilent?: readonly string[]
-  /** Go on without hosts that do not answer where no step needs one of them. */
+  /** Continue without unreachable hosts if no step needs them. */
   readonly withoutIdle?: true
-  /** What is said about the plan, put in words that fit the command. */
+  /** Rewords a finding to suit the command. */
   readonly worded?: (finding: Finding) => Finding
-  /** Say only what the plan comes to. */
+  /** Show only the plan's summary. */
   readonly brief?: boolean
-  /** What it closes must not stay closed: a person who stops it means that, too. */
+  /** Treat an interrupted run as failed, so that `--on-failure rollback` applies to it too. */
   readonly undoStopped?: true
-  /** Asked before the plan is shown. True: nothing is shown or run, since the caller has another plan to run first. */
+  /** Called before the plan is shown. Return true to skip this plan, because another plan must run first. */
   readonly defer?: (seen: Survey) => boolean
-  /** Save the plan there. */
+  /** Path at which to save the plan. */
   readonly out?: string
-  /** Called once no rule refuses the plan, also where it is only shown. @throws Quit when it is not the one that is wanted */
-  readonly compare?: (now: SavedPlan, show: (text: string) => void) => void
-  /** @throws Quit unless somebody agrees */
-  readonly agree: (report: PlanReport, now: SavedPlan) => Promise<void> | void
+  /** Called after the safety rules have passed, also in a dry run. @throws Quit if the plan is not the expected one */
+  readonly compare?: (current: SavedPlan, show: (text: string) => void) => void
+  /** Obtains approval for the plan. @throws Quit if the plan is not approved */
+  readonly agree: (report: PlanReport, current: SavedPlan) => Promise<void> | void
 }
 
-/** @throws Quit when the flags make no sense, or a pull request of a stranger would change hosts. Asked before anything is read */
+/** Validates the flags and the CI context before anything is read. */
 export function requireValidArgs({ dryRun, parallel }: RunArgs, io: Io): void {
   if (!Number.isInteger(parallel) || parallel < 1)
-    throw new Quit('usage', '--parallel takes a whole number from 1')
+    throw new Quit('usage', '--parallel takes a whole number of 1 or more')
   if (!dryRun) requireTrustedJob(io.env)
 }
 
@@ -91,9 +91,8 @@ function waits({ lockTimeout }: RunArgs): boolean {
 }
 
 /**
- * How every command goes that changes hosts: read them, make the plan, show it, refuse it, have it agreed to, run it while its hosts are
- * locked.
- * @returns the exit code, and how many steps were to run: 0 where the plan was only shown
+ * Main flow of every command that changes hosts.
+ * @returns the exit code, and the number of steps that were due to run (0 if the plan was only shown)
  */
 export async function planAndRun(
   request: PlanRequest,
@@ -104,35 +103,41 @@ export async function planAndRun(
   try {
     if (request.defer?.(hosts.seen) === true) return { code: exits.ok, steps: 0 }
     const { saved, report } = await makePlan(request, hosts, args, io)
-    const show = args.output === 'json' && !args.dryRun ? io.err : io.out
-    const paint = args.output === 'json' ? io.errPaint : io.outPaint
-    show(request.brief === true ? `${planSummary(report, paint)}\n` : planText(report, paint))
+    showPlan(request, report, args, io)
     if (request.out !== undefined) saveDocument(request.out, savedBytes(saved), io)
-    const mayPass = passOf({ ...args, backup: request.by?.verb === 'backup' })
-    await refuse(hosts, args, mayPass)
-    request.compare?.(saved, show)
+    await refuse(request, hosts, args)
+    request.compare?.(saved, choosePlanStream(args, io))
     await requireReadableBackups(request.playbook, hosts, report, args, io)
     if (args.dryRun) return { code: exits.ok, steps: 0 }
     await requireReady(request, hosts, report, args, io)
     await request.agree(report, saved)
-    return { code: await run(request, hosts, report, args, io), steps: movingSteps(report) }
+    const code = await run(request, hosts, report, args, io)
+    return { code: reportSkippedHosts(request, hosts, code, io), steps: movingSteps(report) }
   } finally {
     await hosts.sessions.closeAll()
   }
 }
 
-/** Asks the hosts. @throws Quit when one that is needed does not answer, or is still at what a run to be wound up began */
+/**
+ * Reads the hosts.
+ * @throws Quit if a required host is unreachable, or still runs a command of the run being replaced
+ */
 async function readWanted(request: PlanRequest, args: RunArgs, io: Io): Promise<HostsRead> {
   const { playbook, maySilent } = request
   const hosts = await readHosts(playbook, request.of, args.dryRun ? 'look' : 'change', io, request.pins)
   try {
-    // A recipe that starts members on an emptied storage would hide the loss, as apply would.
-    const read =
+    // Check the backup store first: like `apply`, a recovery that starts members on empty storage would hide a data
+    // loss.
+    const surveyed =
       request.by?.verb === 'recover' ? await withRestorable(playbook, hosts.seen, hosts, io) : hosts.seen
-    const left = request.withoutIdle === true ? leaveOutIdle(read) : leaveOutFailing(read)
-    const seen = { ...left, findings: left.findings.map(one => request.worded?.(one) ?? one) }
-    const [old] = args.continues ?? []
-    if (old !== undefined) await requireEnded(keptRun(resolve(io.cwd, args.runsDir), old), hosts.sessions)
+    const reachable = request.withoutIdle === true ? leaveOutIdle(surveyed) : leaveOutFailing(surveyed)
+    const seen = {
+      ...reachable,
+      findings: reachable.findings.map(finding => request.worded?.(finding) ?? finding),
+    }
+    const [replacedId] = args.continues ?? []
+    if (replacedId !== undefined)
+      await requireEnded(keptRun(resolve(io.cwd, args.runsDir), replacedId), hosts.sessions)
     if (maySilent) requireReachable(seen, [...maySilent, ...silentHosts(seen)], playbook)
     else requireReachable(seen, seen.plan.without?.hosts, undefined, GONE)
     return { ...hosts, seen }
@@ -142,7 +147,6 @@ async function readWanted(request: PlanRequest, args: RunArgs, io: Io): Promise<
   }
 }
 
-/** The plan for what is there, as it is saved and as it is shown. */
 async function makePlan(
   { playbook }: PlanRequest,
   { seen, world, sessions, hostKeys }: HostsRead,
@@ -156,21 +160,28 @@ async function makePlan(
   return { saved, report: reportOfSaved(saved) }
 }
 
-/** @throws Quit when a rule says no. What is seen while somebody else is at work may break any: then that is said */
-async function refuse(
-  { seen, sessions }: HostsRead,
-  { dryRun, continues }: RunArgs,
-  mayPass: ReturnType<typeof passOf>,
-): Promise<void> {
+function showPlan({ brief }: PlanRequest, report: PlanReport, args: RunArgs, io: Io): void {
+  const paint = args.output === 'json' ? io.errPaint : io.outPaint
+  choosePlanStream(args, io)(brief === true ? `${planSummary(report, paint)}\n` : planText(report, paint))
+}
+
+/** Returns stderr if stdout is reserved for JSON events, and stdout otherwise. */
+function choosePlanStream({ output, dryRun }: RunArgs, io: Io): (text: string) => void {
+  return output === 'json' && !dryRun ? io.err : io.out
+}
+
+/** Throws Quit if a safety rule rejects the plan. Reports a lock instead if there is one: an active run can trip any rule. */
+async function refuse({ by }: PlanRequest, { seen, sessions }: HostsRead, args: RunArgs): Promise<void> {
   try {
     requireAllowed(seen)
   } catch (error) {
-    if (!dryRun) await requireUnlocked(scopeOf(seen.plan), sessions, continues, mayPass)
+    const mayPass = passOf({ ...args, backup: by?.verb === 'backup' })
+    if (!args.dryRun) await requireUnlocked(scopeOf(seen.plan), sessions, args.continues, mayPass)
     throw error
   }
 }
 
-/** @throws Quit if the plan makes an encrypted backup that the playbook's identity could not read back */
+/** Throws Quit if the plan makes an encrypted backup that the playbook's age identity could not decrypt. */
 async function requireReadableBackups(
   { topology, folder }: ValidPlaybook,
   { world }: HostsRead,
@@ -187,13 +198,13 @@ async function requireReadableBackups(
     const secret = dryRun ? await fetchSecrets([age.identity.secret], { env: io.env, folder }) : world.secret
     await requireWorkingIdentity(age, secret)
   } catch (error) {
-    // A dry run does not need the secrets of its steps.
+    // A dry run must work without the secrets that only the steps need.
     if (!dryRun || !(error instanceof Quit) || error.exit !== 'unanswered') throw error
-    io.err(`the identity ${age.identity.secret} cannot be read here, so it was not tried\n`)
+    io.err(`the identity ${age.identity.secret} cannot be read here, so decrypting backups was not tested\n`)
   }
 }
 
-/** What would make it pointless to ask anybody. @throws Quit when somebody else has the hosts, or a backup that is leant on is gone */
+/** Fails before asking for approval if the hosts are locked, the bundle is incomplete, or a required backup is gone. */
 async function requireReady(
   { playbook, by }: PlanRequest,
   { seen }: HostsRead,
@@ -209,15 +220,13 @@ async function requireReady(
   if (set !== undefined) await (await import('./backups.ts')).requireSetKept(set, playbook, io)
 }
 
-/** Runs the plan in a folder of its own. @returns the exit code */
-async function run(
-  { playbook, of, by, withoutIdle, undoStopped }: PlanRequest,
-  { seen, world, sessions, hostKeys }: HostsRead,
-  report: PlanReport,
+function createRun(
+  { playbook, by }: PlanRequest,
+  { seen, world, hostKeys }: HostsRead,
+  { plan }: PlanReport,
   args: RunArgs,
   io: Io,
-): Promise<number> {
-  const runsDir = resolve(io.cwd, args.runsDir)
+): Pick<Kept, 'at' | 'plan' | 'origin'> {
   const origin: Origin = {
     format: 'runbook.run/1',
     playbook: playbook.path,
@@ -229,18 +238,31 @@ async function run(
     ...(by && { by }),
     ...(args.continues && { winds: args.continues }),
   }
-  // A migration is planned from two playbooks.
+  // A migration is planned from two playbooks, so one digest cannot describe its inputs.
   const inputs =
     by?.verb === 'migrate'
       ? undefined
       : { playbook: playbook.digest, branches: pinnedBranches(seen.refs, seen.facts) }
-  const at = newRun(runsDir, report.plan, origin, world.clock.now(), inputs)
+  return { at: newRun(resolve(io.cwd, args.runsDir), plan, origin, world.clock.now(), inputs), plan, origin }
+}
+
+/** Creates the run, executes it under the lock, and rolls back after a failure if requested. Returns the exit code. */
+async function run(
+  request: PlanRequest,
+  hosts: HostsRead,
+  report: PlanReport,
+  args: RunArgs,
+  io: Io,
+): Promise<number> {
+  const { playbook, of, undoStopped } = request
+  const { seen, world, sessions } = hosts
+  const { at, plan, origin } = createRun(request, hosts, report, args, io)
   const code = await lockAndRun(
     playbook,
     report,
     { ...args, of },
     {
-      plan: report.plan,
+      plan,
       at,
       observed: { facts: seen.facts, refs: seen.refs, ...(seen.before && { before: seen.before }) },
       world,
@@ -251,24 +273,36 @@ async function run(
       next: {
         done: nextAfter(origin),
         resume: `runbook resume ${typedRun(at, io.cwd)}`,
-        failed: nextAfterFailure({ at, plan: report.plan, origin }, io.cwd),
+        failed: nextAfterFailure({ at, plan, origin }, io.cwd),
       },
       io,
     },
   )
   const isStopped = undoStopped === true && (code === exits.interrupted || code === exits.terminated)
-  const undone = await afterFailure(
+  const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir) }
+  const finalCode = await afterFailure(
     isStopped ? exits.failed : code,
     args.onFailure,
     at.id,
-    { ...args, runsDir },
+    rollbackArgs,
     io,
   )
-  const ended = isStopped ? code : undone
-  const silent = withoutIdle === true ? [] : silentHosts(seen)
-  if (ended !== exits.ok || silent.length === 0) return ended
+  return isStopped ? code : finalCode
+}
+
+/** Turns a success into a failure if hosts were skipped because they were unreachable. Returns the exit code. */
+function reportSkippedHosts(
+  { playbook, by, withoutIdle }: PlanRequest,
+  { seen }: HostsRead,
+  code: number,
+  io: Io,
+): number {
+  const skipped = withoutIdle === true ? [] : silentHosts(seen)
+  if (code !== exits.ok || skipped.length === 0) return code
+  const onlyHint =
+    by === undefined ? `, or for them alone with --only ${quote(onlyThese(skipped, playbook.topology))}` : ''
   io.err(
-    `${silent.join(', ')} did not answer, and nothing was done there: run the same command again later${by === undefined ? `, or for them alone with --only ${quote(onlyThese(silent, playbook.topology))}` : ''}\n`,
+    `${skipped.join(', ')} did not answer, and nothing was done there: run the same command again later${onlyHint}\n`,
   )
   return exits.failed
 }

@@ -93,7 +93,7 @@ it('builds a cluster with one worker', async () => {
   // It is done: nothing could be resumed.
   await expect(rollback({ ...running, yes: true }, cluster.io)).rejects.toMatchObject({
     message: expect.stringMatching(/can only go forward/) as string,
-    help: expect.stringMatching(/write into the playbook/) as string,
+    help: expect.stringMatching(/edit the playbook/) as string,
   })
 })
 
@@ -203,7 +203,7 @@ it('a run is gone on with by the same minor version only, or planned anew', asyn
   writeFileSync(path, JSON.stringify({ ...origin, tool: '99.3.0' }))
   await expect(resuming()).rejects.toMatchObject({
     exit: 'stale',
-    message: expect.stringContaining('begun by runbook 99.3.0') as string,
+    message: expect.stringContaining('started by runbook 99.3.0') as string,
     help: expect.stringContaining('--replan') as string,
   })
   await expect(rollback({ ...running, yes: true }, cluster.io)).rejects.toMatchObject({ exit: 'stale' })

@@ -58,7 +58,7 @@ beforeAll(async () => {
   expect(readFileSync(playbook, 'utf8')).not.toContain('\nbackup:')
   await expect(cluster.run(io => backup(create, io))).rejects.toMatchObject({
     exit: 'usage',
-    message: 'minimal.yml says nothing on backups',
+    message: "minimal.yml has no 'backup' section",
   })
   appendFileSync(playbook, '\nbackup:\n  to:\n    directory: backups\n  keep: 2\n  images:\n    copy: true\n')
   const dtr = cluster.estate.shared['dtr'] as { repositories: string[]; tags: unknown }
@@ -174,7 +174,7 @@ it('does nothing that cannot be undone where the set that the managers remember 
   await expect(upgrade(['no'])).rejects.toMatchObject({
     exit: 'refused',
     message: expect.stringMatching(
-      /backup first, which the managers remember, is not whole in backups/,
+      /backup first, which the managers have on record, is incomplete in backups/,
     ) as string,
   })
   // Somebody who knows of another one says so.

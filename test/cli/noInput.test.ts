@@ -47,7 +47,7 @@ it.runIf(hasTerminal)(
   '--no-input refuses what would be asked, at a terminal too, and says which secret',
   async () => {
     const { code, screen } = await atTerminal('apply asks.yml --yes --no-input', '')
-    expect(screen).toMatch(/prompt:UCP password: nobody is asked: --no-input was given/)
+    expect(screen).toMatch(/prompt:UCP password: cannot prompt for it: --no-input was given/)
     expect(code).toBe(19)
   },
   60_000,

@@ -91,7 +91,7 @@ it.each([
   ['step:web', "no step is called 'web'", /Release/],
   ['Release on w1', "nothing here is called 'Release on w1'", "did you mean 'Release'?"],
   ['db1,Release', 'none of the chosen steps runs on db1', /w1, w2/],
-  ['', '--only names nothing', /host/],
+  ['', '--only is empty', /host/],
 ])('refuses %j, and says what to write', async (only, message, help) => {
   await expect(planning(only)).rejects.toMatchObject({
     exit: 'usage',

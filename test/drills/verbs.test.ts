@@ -298,7 +298,9 @@ phases:
   it('break no host for a pull request of a stranger', async () => {
     const env = { ...io.env, GITHUB_EVENT_NAME: 'pull_request_target' }
     const args = { file, mode: 'live', answers: 'answers.yml', yes: true, drillsDir }
-    await expect(drillRun(args, { ...io, env })).rejects.toThrow(/never runs on pull_request_target/)
+    await expect(drillRun(args, { ...io, env })).rejects.toThrow(
+      /never changes hosts in a pull_request_target job/,
+    )
   })
 
   it('refuse a journal that was changed', () => {

@@ -1,16 +1,13 @@
-import { dirname, resolve } from 'node:path'
-import { products } from '../../catalog/index.ts'
+import { resolve } from 'node:path'
 import { abortJob } from '../../hosts/protocol/abort.ts'
 import { Unreachable } from '../../hosts/session.ts'
-import { openSessions } from '../../run/world.ts'
 import { clean } from '../../views/clean.ts'
 import { openCommands, unheardCommands } from '../../workflow/runs/openCommands.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { newNonce, self } from '../../workflow/runs/lock.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { keptRun, typedRun } from '../../workflow/runs/runFolder.ts'
-import { fetchSecrets, secretsIn } from '../../workflow/reach/secrets.ts'
-import { connectWorld } from '../../workflow/reach/connect.ts'
+import { connectToRunHosts } from '../../workflow/runs/reconnect.ts'
 
 export interface AbortArgs {
   readonly run?: string
@@ -44,18 +41,7 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
     )
     if (!/^y(es)?$/i.test(given.trim())) throw new Quit('unanswered', 'not agreed to; nothing was changed')
   }
-  const folder = dirname(origin.playbook)
-  const secret = await fetchSecrets(secretsIn([plan.hosts]), { env: io.env, folder })
-  const world = connectWorld({
-    hosts: plan.hosts,
-    ssh: origin.ssh,
-    folder,
-    products,
-    secret,
-    may: 'change',
-    io,
-  })
-  const sessions = openSessions(plan.hosts, world.connect)
+  const { world, sessions } = await connectToRunHosts(origin, plan, io)
   let code: number = exits.ok
   try {
     for (const one of chosen) {

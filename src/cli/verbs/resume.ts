@@ -1,12 +1,7 @@
 import { existsSync } from 'node:fs'
-import { dirname, resolve as resolvePath } from 'node:path'
-import { products } from '../../catalog/index.ts'
+import { resolve as resolvePath } from 'node:path'
 import { loadToolsToRun } from '../../catalog/steps/tools.ts'
-import { asked } from '../../plan/refs.ts'
-import { openSessions } from '../../run/world.ts'
-import { connectWorld, factsOf } from '../../workflow/reach/connect.ts'
 import { flagsOf } from '../../workflow/reach/choose.ts'
-import { fetchSecrets, secretsIn } from '../../workflow/reach/secrets.ts'
 import { fetchRun } from '../../workflow/runs/fetchRun.ts'
 import { isUnsettled } from '../../workflow/runs/openCommands.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
@@ -23,6 +18,7 @@ import {
   hasPlaybookChanged,
   nextAfterFailure,
 } from '../../workflow/runs/outdated.ts'
+import { connectToContinueRun } from '../../workflow/runs/reconnect.ts'
 import { afterFailure } from '../../workflow/runs/rollback.ts'
 import { type Kept, keptRun, nextAfter, typedRun } from '../../workflow/runs/runFolder.ts'
 import { runLocked, scopeOf } from '../../workflow/runs/runLocked.ts'
@@ -82,15 +78,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   // Other runs may go on: a new plan can be impossible while a command is in doubt or a recovery is half done.
   if (isEdited && hasFailed && origin.by === undefined) return refuseOldPlan(kept, io)
   await loadToolsToRun(plan)
-  const folder = dirname(origin.playbook)
-  const refs = asked(plan).filter(ref => plan.without?.hosts.includes(ref.host) !== true)
-  const facts = factsOf(products)
-  const probes = refs.map(ref => facts.get(ref.fact)?.probe(ref.args))
-  const secret = await fetchSecrets(secretsIn([plan.hosts, plan.steps, probes]), { env: io.env, folder })
-  const { hosts } = plan
-  const without = plan.without?.hosts ?? []
-  const world = connectWorld({ hosts, without, ssh: origin.ssh, folder, products, secret, may: 'change', io })
-  const sessions = openSessions(plan.hosts, world.connect)
+  const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
     await requireNewestCopy(kept, sessions)
     await requireNoLaterRun(kept, sessions, io.cwd)

@@ -7,13 +7,13 @@ import type { Topology } from '../../playbook/topology.ts'
 import { secretsIn } from './secrets.ts'
 import type { Survey } from './survey.ts'
 
-/** Those that may have a certificate of one's own. */
+/** Playbook sections that can have a custom certificate. */
 const sections = ['ucp', 'dtr', 'registry'] as const
 
 /**
- * What is wrong with the certificates that a playbook brings, by its files alone: of the secrets only keys in files are read, and compared.
- * @param folder the playbook's
- * @param known secrets that were read already
+ * Checks the custom certificates of a playbook without contacting hosts. Reads no secrets except key files.
+ * @param folder the playbook's folder
+ * @param known returns secrets that were already read
  */
 export function ownCertificates(
   topology: Topology,
@@ -32,26 +32,28 @@ export function ownCertificates(
 }
 
 /**
- * The same about a plan. Where no step installs the certificate it is only a warning: nobody is kept from repairing a cluster by what has been
- * in force there all along.
+ * Adds the certificate findings to a survey. Errors become warnings if no step installs the certificate, so that a
+ * certificate that is already in use does not block a repair.
  */
 export function withCertificates<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
-  seen: S,
+  surveyed: S,
   { topology, folder }: { readonly topology: Topology; readonly folder: string },
   secret?: (reference: string) => string,
 ): S {
-  const read = new Set(secret === undefined ? [] : secretsIn(seen.plan.steps))
-  const found = ownCertificates(topology, folder, reference =>
-    read.has(reference) ? secret?.(reference) : undefined,
+  const availableSecrets = new Set(secret === undefined ? [] : secretsIn(surveyed.plan.steps))
+  const findings = ownCertificates(topology, folder, reference =>
+    availableSecrets.has(reference) ? secret?.(reference) : undefined,
   )
-  if (found.length === 0) return seen
-  const outlooks = preview(seen.plan, seen.facts)
-  const moving = JSON.stringify(seen.plan.steps.filter((_, i) => outlooks[i]?.will !== 'hold'))
-  const judged = found.map(finding => {
-    const section = sections.find(one => one === finding.path[0])
+  if (findings.length === 0) return surveyed
+  const outlooks = preview(surveyed.plan, surveyed.facts)
+  const pendingSteps = JSON.stringify(surveyed.plan.steps.filter((_, i) => outlooks[i]?.will !== 'hold'))
+  const adjusted = findings.map(finding => {
+    const section = sections.find(name => name === finding.path[0])
     const spec = section && topology[section]?.certificates
-    const isNew = spec !== undefined && moving.includes(spec.cert.sha256)
-    return finding.severity === 'error' && !isNew ? { ...finding, severity: 'warning' as const } : finding
+    const willBeInstalled = spec !== undefined && pendingSteps.includes(spec.cert.sha256)
+    return finding.severity === 'error' && !willBeInstalled
+      ? { ...finding, severity: 'warning' as const }
+      : finding
   })
-  return { ...seen, findings: [...seen.findings, ...judged] }
+  return { ...surveyed, findings: [...surveyed.findings, ...adjusted] }
 }

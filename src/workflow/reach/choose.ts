@@ -6,47 +6,49 @@ import type { StepSpec } from '../../playbook/steps.ts'
 import type { Choice, Topology } from '../../playbook/topology.ts'
 import { Quit } from '../terminal/exit.ts'
 
-/** What `--only` means, and the hosts that nothing has to do with then. */
+/** The parsed `--only` selection, and the hosts that the selection does not involve. */
 export interface Chosen {
   readonly only: Choice
   readonly out: readonly HostName[]
 }
 
-/** A word that stands for hosts, or for steps. */
+/** One term of `--only`, resolved to hosts or to a step. */
 type Meaning = { readonly word: string } & (
   | { readonly hosts: readonly HostName[] }
   | { readonly step: string }
 )
 
 /**
- * 'web,db1', 'Time service' or both: hosts say where, names of steps say what. Own steps are asked about all that they need; a host that is
- * chosen itself about nothing elsewhere but the balancer that it leaves meanwhile. For a reboot the other members of its groups are asked.
- * @throws Quit for a word that means nothing or two things
+ * Parses `--only`, such as 'web,db1' or 'Time service'. Hosts and roles select where, and step names select what.
+ * Other hosts stay involved if the selected steps need them. If hosts are named, that means only balancers to drain
+ * from and the quorum peers of a reboot.
+ * @throws Quit for an unknown or ambiguous term
  */
 export async function choose(text: string, topology: Topology): Promise<Chosen> {
-  const meant = wordsOf(text, topology).map(word => meaningOf(word, topology))
-  if (meant.length === 0) throw new Quit('usage', '--only names nothing', 'name hosts, roles or steps')
-  const named = new Set(meant.flatMap(one => ('hosts' in one ? one.hosts : [])))
-  const steps = [...new Set(meant.flatMap(one => ('step' in one ? [one.step] : [])))].sort()
+  const terms = wordsOf(text, topology).map(word => meaningOf(word, topology))
+  if (terms.length === 0)
+    throw new Quit('usage', '--only is empty', 'list hosts, roles or step names, separated by commas')
+  const named = new Set(terms.flatMap(term => ('hosts' in term ? term.hosts : [])))
+  const steps = [...new Set(terms.flatMap(term => ('step' in term ? [term.step] : [])))].sort()
   const all = Object.keys(topology.hosts)
-  const places = new Set(steps.length === 0 ? all : placesOf(steps, topology.steps ?? []))
-  const hosts = all.filter(host => places.has(host) && (named.size === 0 || named.has(host)))
+  const stepHosts = new Set(steps.length === 0 ? all : placesOf(steps, topology.steps ?? []))
+  const hosts = all.filter(host => stepHosts.has(host) && (named.size === 0 || named.has(host)))
   if (hosts.length === 0)
     throw new Quit(
       'usage',
       `none of the chosen steps runs on ${[...named].join(', ')}`,
-      `they run on ${[...places].join(', ')}`,
+      `they run on ${[...stepHosts].join(', ')}`,
     )
   const only: Choice = {
-    chosen: [...new Set(meant.map(({ word }) => word))].sort(),
+    chosen: [...new Set(terms.map(({ word }) => word))].sort(),
     hosts,
     ...(steps.length > 0 && { steps }),
   }
-  const asked = new Set([...hosts, ...(await besides(only, topology, named.size > 0))])
-  return { only, out: all.filter(host => !asked.has(host)) }
+  const involved = new Set([...hosts, ...(await besides(only, topology, named.size > 0))])
+  return { only, out: all.filter(host => !involved.has(host)) }
 }
 
-/** Other hosts that own steps have to do with. */
+/** Lists the other hosts that the selected custom steps need. */
 async function besides(only: Choice, topology: Topology, isDrainOnly: boolean): Promise<readonly HostName[]> {
   if ((topology.steps ?? []).length === 0) return []
   const [{ makeSteps }, { products }] = await Promise.all([
@@ -57,20 +59,22 @@ async function besides(only: Choice, topology: Topology, isDrainOnly: boolean): 
   const making = makeSteps({ ...topology, only }, new Map())
   const made = making.made.flatMap(({ steps }) => steps)
   const steps = isDrainOnly ? made.filter(({ kind }) => kind === 'steps.drain') : made
-  // Whether a member of a group may be away for a while, only the others tell.
-  const away = new Set(made.filter(({ kind }) => kind === 'step.reboot').map(({ host }) => host))
+  // A reboot needs the other members of the host's quorums, to check that the host can be spared.
+  const rebooting = new Set(made.filter(({ kind }) => kind === 'step.reboot').map(({ host }) => host))
   const quorums =
-    away.size === 0
+    rebooting.size === 0
       ? []
       : products
           .filter(product => product.wanted(topology))
           .flatMap(product => product.quorums(topology, new Map()))
-          .filter(quorum => namedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => away.has(host)))
-  // Some tell what steps on others depend on (`facts`).
+          .filter(quorum =>
+            namedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => rebooting.has(host)),
+          )
+  // Include the hosts that provide `facts` for steps on other hosts.
   return [...namedHosts({ hosts, steps, quorums }), ...making.undecided.map(({ asked }) => asked)]
 }
 
-/** The flags by which a plan of this part is made again. */
+/** Returns the `--without` and `--only` values that reproduce the scope of this plan. */
 export function flagsOf(plan: Plan): { readonly without?: string; readonly only?: string } {
   const without = missing(plan)
   return {
@@ -79,7 +83,7 @@ export function flagsOf(plan: Plan): { readonly without?: string; readonly only?
   }
 }
 
-/** What chooses these hosts, and of a part that was chosen before the same steps. */
+/** Builds an `--only` value that selects these hosts and the steps that were selected before. */
 export function onlyThese(names: readonly HostName[], topology: Topology): string {
   const steps = namesOf(topology.steps ?? [])
   return [
@@ -90,16 +94,16 @@ export function onlyThese(names: readonly HostName[], topology: Topology): strin
   ].join(',')
 }
 
-/** What stands between commas. A name may have some itself. */
+/** Splits `--only` at commas, except for commas inside a known name. */
 function wordsOf(text: string, topology: Topology): readonly string[] {
   const parts = text.split(',')
   const words: string[] = []
-  for (let at = 0; at < parts.length;) {
-    const joined = (to: number): string => parts.slice(at, to).join(',').trim()
+  for (let start = 0; start < parts.length;) {
+    const joined = (to: number): string => parts.slice(start, to).join(',').trim()
     let end = parts.length
-    while (end > at + 1 && !isKnown(joined(end), topology)) end -= 1
+    while (end > start + 1 && !isKnown(joined(end), topology)) end -= 1
     words.push(joined(end))
-    at = end
+    start = end
   }
   return words.filter(word => word !== '')
 }
@@ -115,32 +119,32 @@ function isKnown(word: string, topology: Topology): boolean {
 function meaningOf(word: string, topology: Topology): Meaning {
   const { hosts, roles, steps = [] } = topology
   const names = namesOf(steps)
-  const places = [...Object.keys(hosts), ...Object.keys(roles).filter(role => roles[role]?.length)]
-  const meaning = (kind: string | undefined, name: string): Meaning | undefined => {
-    const there = kind === 'step' ? undefined : hostsOf(name, topology)
+  const hostNames = [...Object.keys(hosts), ...Object.keys(roles).filter(role => roles[role]?.length)]
+  const resolve = (kind: string | undefined, name: string): Meaning | undefined => {
+    const matchingHosts = kind === 'step' ? undefined : hostsOf(name, topology)
     const isStep = kind !== 'host' && names.has(name)
-    if (there !== undefined && isStep)
+    if (matchingHosts !== undefined && isStep)
       throw new Quit(
         'usage',
         `--only: '${name}' is a ${hosts[name] === undefined ? 'role' : 'host'} and a step`,
         `write host:${name} or step:${name}`,
       )
-    if (there !== undefined) return { word, hosts: there }
+    if (matchingHosts !== undefined) return { word, hosts: matchingHosts }
     return isStep ? { word, step: name } : undefined
   }
   const [, kind, rest = ''] = /^(host|step):(.*)$/.exec(word) ?? []
-  // The name of a step may begin like this.
-  const found = meaning(undefined, word) ?? (kind === undefined ? undefined : meaning(kind, rest.trim()))
+  // Try the whole term first, because a step's name may itself start with 'host:' or 'step:'.
+  const found = resolve(undefined, word) ?? (kind === undefined ? undefined : resolve(kind, rest.trim()))
   if (found !== undefined) return found
-  const known = kind === 'host' ? places : kind === 'step' ? [...names] : [...places, ...names]
+  const known = kind === 'host' ? hostNames : kind === 'step' ? [...names] : [...hostNames, ...names]
   const what = kind === 'host' ? 'no host and no role is' : kind === 'step' ? 'no step is' : 'nothing here is'
   const name = kind === undefined ? word : rest.trim()
-  // Plans name a step with its item or host behind.
-  const near = nearest(name, known) ?? known.find(one => name.startsWith(`${one} `))
+  // Plans show a step's name followed by its item or host, so also match by prefix.
+  const suggestion = nearest(name, known) ?? known.find(candidate => name.startsWith(`${candidate} `))
   throw new Quit(
     'usage',
     `--only: ${what} called '${name}'`,
-    near === undefined ? `there are ${known.join(', ')}` : `did you mean '${near}'?`,
+    suggestion === undefined ? `there are ${known.join(', ')}` : `did you mean '${suggestion}'?`,
   )
 }
 
@@ -150,12 +154,12 @@ function hostsOf(name: string, { hosts, roles }: Topology): readonly HostName[] 
   return role !== undefined && role.length > 0 ? role : undefined
 }
 
-/** Of own steps and groups, as they are written. */
+/** Collects the names of all custom steps and groups, at any depth. */
 function namesOf(specs: readonly StepSpec[]): ReadonlySet<string> {
   return new Set(specs.flatMap(({ name, steps = [] }) => [name, ...namesOf(steps)]))
 }
 
-/** Where steps of these names run. */
+/** Lists the hosts on which the named steps run. */
 function placesOf(names: readonly string[], specs: readonly StepSpec[]): readonly HostName[] {
   return specs.flatMap(({ name, hosts, steps = [] }) =>
     names.includes(name) ? hosts : placesOf(names, steps),

@@ -21,19 +21,22 @@ import { openStore } from './store/open.ts'
 
 export interface WorldOptions {
   readonly hosts: Plan['hosts']
-  /** Hosts that are never connected to. */
+  /** Hosts to which no connection is made. */
   readonly without?: readonly HostName[]
   readonly ssh: SshSpec
   /** The playbook's folder. */
   readonly folder: string
   readonly products: readonly Product[]
   readonly secret: (reference: string) => string
-  /** Whether sessions may change anything, or only look. */
+  /** 'look' makes all sessions read-only. */
   readonly may: 'look' | 'change'
   readonly io: Io
 }
 
-/** Real hosts over SSH, real time, secrets and files of this machine. @throws Quit where strangers could have something changed */
+/**
+ * Creates the real World: SSH connections, the clock, and this machine's secrets and files.
+ * @throws Quit if changes are requested from an untrusted CI job
+ */
 export function connectWorld({
   hosts,
   without = [],
@@ -54,7 +57,7 @@ export function connectWorld({
   const { detour } = io
   const direct = connectSsh(sshOptions(hosts, ssh, masked, io))
   const pathOf = (file: string): string => (isAbsolute(file) ? file : join(folder, file))
-  const there: Connect = detour === undefined ? direct : host => direct(detour.at(host))
+  const connectToHost: Connect = detour === undefined ? direct : host => direct(detour.at(host))
   const connect: Connect = host =>
     without.includes(host.name)
       ? Promise.reject(
@@ -62,17 +65,17 @@ export function connectWorld({
             host.name,
             'lost',
             `${host.name} is left out`,
-            'run it again without --without when it is back',
+            'when the host is back, run the command again without --without',
           ),
         )
-      : there(host)
+      : connectToHost(host)
   return {
     hosts,
     connect: may === 'look' ? readonly(connect) : connect,
     facts: factsOf(products),
     secret: masked,
     file: (file, sha256) => pinned(pathOf(file), file, sha256),
-    stream: what => partOf({ ...what, file: pathOf(what.file) }),
+    stream: range => partOf({ ...range, file: pathOf(range.file) }),
     ask: (question, answer) => ask(question, answer, io),
     clock: io.clock,
     redact,
@@ -92,15 +95,18 @@ function pinned(path: string, named: string, sha256: Digest): string {
   const content = readFileSync(path)
   const text = findPinnedText(content, sha256)
   if (text !== undefined) return text
-  const now = createHash('sha256').update(content).digest('hex')
+  const actual = createHash('sha256').update(content).digest('hex')
   throw new Quit(
     'stale',
-    `${named} was changed since the plan was made (sha256 ${now.slice(0, 12)}, was ${sha256.slice(0, 12)})`,
-    'put it back, or make a new plan',
+    `${named} was changed since the plan was made (sha256 ${actual.slice(0, 12)}, was ${sha256.slice(0, 12)})`,
+    'restore the original file, or make a new plan',
   )
 }
 
-/** A person decides. Answers of the schema `{enum: […]}` and `{type: 'boolean'}` are checked; anything else is text. */
+/**
+ * Prompts the operator. Repeats the prompt until the answer fits an `enum` or boolean schema. Other schemas accept
+ * any text.
+ */
 async function ask(
   question: string,
   answer: Json,

@@ -2,10 +2,13 @@ import { createReadStream } from 'node:fs'
 import { type Bytes, StoreError } from '../../run/store.ts'
 import type { Stretch } from '../../run/world.ts'
 
-/** Each host reads for itself, from what the system has in memory: pieces that hosts share live long, and cost more to clean up than to read. */
+/**
+ * Chunk size. Each host gets its own stream from the page cache, because shared chunks cost more in garbage
+ * collection.
+ */
 const PIECE_BYTES = 128 * 1024
 
-/** Part of a large file, piece by piece. @throws DepotError when the file does not have it */
+/** Streams a byte range of a file. @throws StoreError if the file is unreadable or too short */
 export async function* partOf({ file, from, length }: Pick<Stretch, 'file' | 'from' | 'length'>): Bytes {
   if (length === 0) return
   let sent = 0
@@ -16,9 +19,12 @@ export async function* partOf({ file, from, length }: Pick<Stretch, 'file' | 'fr
       yield bytes
     }
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error)
-    throw new StoreError(`${file} cannot be read: ${why}`, 'put it back, then resume')
+    const reason = error instanceof Error ? error.message : String(error)
+    throw new StoreError(`${file} cannot be read: ${reason}`, 'restore the file, then resume the run')
   }
   if (sent < length)
-    throw new StoreError(`${file} has changed since the plan was made`, 'put it back, or make a new plan')
+    throw new StoreError(
+      `${file} has changed since the plan was made`,
+      'restore the original file, or make a new plan',
+    )
 }

@@ -7,79 +7,81 @@ import type { Topology } from '../../playbook/topology.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Survey } from './survey.ts'
 
-/** 'd3,w1' or a site, as host names. @throws Quit with the nearest name */
+/** Resolves `--without` (hosts or sites, separated by commas) to host names. @throws Quit for an unknown name */
 export function leftOut(text: string | undefined, { hosts }: Topology): readonly HostName[] {
   if (text === undefined) return []
   const sites = new Set(Object.values(hosts).flatMap(host => host.site ?? []))
-  const named = text.split(',').map(name => name.trim())
-  const out = named.flatMap(name => {
+  const names = text.split(',').map(name => name.trim())
+  const excluded = names.flatMap(name => {
     if (hosts[name] !== undefined) return [name]
-    const there = Object.values(hosts).filter(host => host.site === name)
-    if (there.length > 0) return there.map(host => host.name)
-    const near = nearest(name, [...Object.keys(hosts), ...sites])
+    const siteHosts = Object.values(hosts).filter(host => host.site === name)
+    if (siteHosts.length > 0) return siteHosts.map(host => host.name)
+    const suggestion = nearest(name, [...Object.keys(hosts), ...sites])
     throw new Quit(
       'usage',
       `--without: the playbook has no host and no site '${name}'`,
-      near === undefined ? `its hosts: ${Object.keys(hosts).join(', ')}` : `did you mean ${near}?`,
+      suggestion === undefined
+        ? `its hosts: ${Object.keys(hosts).join(', ')}`
+        : `did you mean ${suggestion}?`,
     )
   })
-  if (Object.keys(hosts).every(name => out.includes(name)))
-    throw new Quit('usage', '--without leaves no host', 'nothing could be done without all of them')
-  return [...new Set(out)].sort()
+  if (Object.keys(hosts).every(name => excluded.includes(name)))
+    throw new Quit('usage', '--without leaves no host', 'remove at least one host or site from --without')
+  return [...new Set(excluded)].sort()
 }
 
-/** A host did not say what decides a step there. */
+/** Code of the finding that a host did not provide a fact that a step depends on. */
 const UNDECIDED = 'RB0909'
 
-/** The part of a plan that does not need these hosts, with what is to be said about it. */
+/** Reduces a plan to the steps that do not need the excluded hosts, and adds findings about what was dropped. */
 export function leaveOut<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(
-  seen: S,
-  out: readonly HostName[],
+  surveyed: S,
+  excluded: readonly HostName[],
 ): S {
-  const { only } = seen.plan
-  if (out.length === 0 && only === undefined) return seen
-  const { plan, endangered } = goWithout(seen.plan, out, seen.facts)
-  const left = plan.without?.left ?? []
-  const undone = left.map(({ step, why }) => `${step} (${why})`).join(', ')
-  const wanted = missing(plan)
-  const all: Finding = {
+  const { only } = surveyed.plan
+  if (excluded.length === 0 && only === undefined) return surveyed
+  const { plan, endangered } = goWithout(surveyed.plan, excluded, surveyed.facts)
+  const dropped = plan.without?.left ?? []
+  const droppedText = dropped.map(({ step, why }) => `${step} (${why})`).join(', ')
+  const missingHosts = missing(plan)
+  const summary: Finding = {
     code: 'RB0860',
     severity: 'warning',
     path: [],
     message:
-      wanted.length === 0
-        ? `left undone, as other hosts were not chosen: ${undone}`
-        : `goes on without ${wanted.join(', ')}; ${left.length === 0 ? 'nothing is left undone for it' : `left undone: ${undone}`}`,
+      missingHosts.length === 0
+        ? `left undone, as other hosts were not chosen: ${droppedText}`
+        : `goes on without ${missingHosts.join(', ')}; ${dropped.length === 0 ? 'nothing is left undone for it' : `left undone: ${droppedText}`}`,
     help:
-      wanted.length === 0
+      missingHosts.length === 0
         ? 'run it again without --only, or choose these hosts too'
         : 'run it again without --without when they are back',
   }
-  const worst = endangered.map(({ quorum, up, voters, step }): Finding => ({
+  const quorumErrors = endangered.map(({ quorum, up, voters, step }): Finding => ({
     code: 'RB0861',
     severity: 'error',
     path: [],
-    message: `${only === undefined ? `without ${out.join(', ')}` : 'with the chosen hosts alone'} at most ${up} of ${voters} voters of ${quorum} can be up, and ${step} would change it`,
+    message: `${only === undefined ? `without ${excluded.join(', ')}` : 'with the chosen hosts alone'} at most ${up} of ${voters} voters of ${quorum} can be up, and ${step} would change it`,
     help:
       only === undefined
         ? 'bring back enough of them, or declare those gone for good under `absent:`'
         : 'choose enough of them with --only too, or steps of your own alone',
   }))
   return {
-    ...seen,
+    ...surveyed,
     plan,
-    refs: seen.refs.filter(ref => !out.includes(ref.host)),
-    // Of hosts that nobody chose nothing is said, and what is not done on a host need not be known.
+    refs: surveyed.refs.filter(ref => !excluded.includes(ref.host)),
+    // Missing facts of excluded hosts do not matter, and hosts that `--only` did not select need no warning.
     findings: [
-      ...seen.findings.filter(({ code, host }) => code !== UNDECIDED || !out.includes(host ?? '')),
-      ...(wanted.length + left.length === 0 ? [] : [all]),
-      ...worst,
+      ...surveyed.findings.filter(({ code, host }) => code !== UNDECIDED || !excluded.includes(host ?? '')),
+      ...(missingHosts.length + dropped.length === 0 ? [] : [summary]),
+      ...quorumErrors,
     ],
   }
 }
 
-/** The same without the hosts that did not answer, where all of the plan can be done without every one of them. */
-export function leaveOutIdle(seen: Survey): Survey {
-  const rest = leaveOut(seen, [...seen.unreachable.keys()].sort())
-  return rest.plan.without?.left.length === 0 ? rest : seen
+/** Excludes the unreachable hosts, but only if no step has to be dropped for that. */
+export function leaveOutIdle(surveyed: Survey): Survey {
+  const reduced = leaveOut(surveyed, [...surveyed.unreachable.keys()].sort())
+  return reduced.plan.without?.left.length === 0 ? reduced : surveyed
 }

@@ -6,41 +6,48 @@ import { leaveOut } from './leaveOut.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Survey } from './survey.ts'
 
-/** The same playbook, whose own steps may fail on so many hosts before everything stops. @throws Quit when it is no number */
+/** Applies `--may-fail`, the number of hosts on which custom steps may fail before the run stops. */
 export function tolerating(playbook: ValidPlaybook, mayFail: number | undefined): ValidPlaybook {
   if (mayFail === undefined) return playbook
   if (!Number.isInteger(mayFail) || mayFail < 0)
-    throw new Quit('usage', '--may-fail takes a number of hosts, from 0')
+    throw new Quit('usage', '--may-fail takes a whole number of hosts, 0 or more')
   return { ...playbook, topology: { ...playbook.topology, mayFail } }
 }
 
 /**
- * The same without the hosts that did not answer, where all that there is to do on them is in groups that may lose so many. Else nothing is left
- * out, and all have to answer.
+ * Excludes the unreachable hosts if all their pending steps are allowed to fail (`mayFail`). Otherwise changes
+ * nothing.
  */
-export function leaveOutFailing(seen: Survey): Survey {
-  const out = [...seen.unreachable.keys()].sort()
+export function leaveOutFailing(surveyed: Survey): Survey {
+  const unreachable = [...surveyed.unreachable.keys()].sort()
   const failing = new Failing()
-  const lost = seen.plan.steps.filter(
+  const pendingSteps = surveyed.plan.steps.filter(
     step =>
-      out.includes(step.host) &&
+      unreachable.includes(step.host) &&
       !step.barrier &&
-      (step.goal.length === 0 || !step.goal.every(check => holds(check, seen.facts))),
+      (step.goal.length === 0 || !step.goal.every(check => holds(check, surveyed.facts))),
   )
-  if (out.length === 0 || lost.length === 0 || !lost.every(step => failing.tolerates(step))) return seen
-  const rest = leaveOut(seen, out)
+  if (
+    unreachable.length === 0 ||
+    pendingSteps.length === 0 ||
+    !pendingSteps.every(step => failing.tolerates(step))
+  )
+    return surveyed
+  const reduced = leaveOut(surveyed, unreachable)
   return {
-    ...rest,
-    // What could not be told of them is no reason to do nothing.
-    findings: rest.findings
-      .filter(({ host }) => host === undefined || !out.includes(host))
-      .map(one =>
-        one.code === 'RB0860' ? { ...one, help: 'run the same command again when they are back' } : one,
+    ...reduced,
+    // Findings about the excluded hosts must not block the plan.
+    findings: reduced.findings
+      .filter(({ host }) => host === undefined || !unreachable.includes(host))
+      .map(finding =>
+        finding.code === 'RB0860'
+          ? { ...finding, help: 'run the same command again when they are back' }
+          : finding,
       ),
   }
 }
 
-/** Hosts that were left out since they did not answer. */
+/** Lists the hosts that were excluded because they were unreachable. */
 export function silentHosts({
   plan,
   unreachable,

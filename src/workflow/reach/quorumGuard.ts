@@ -8,18 +8,18 @@ import { leaveOut } from './leaveOut.ts'
 import type { Survey } from './survey.ts'
 
 /**
- * The part of a plan that does not need the hosts that are left out, and what is to be said about it: also each step that would cost a group
- * its majority, and, where the playbook has backups made, what cannot be undone without a fresh one. Both are refused unless it accepts them.
- * @param needsBackup false: what is done is itself the way out of a loss, or takes everything away
+ * Excludes hosts from a plan, then adds findings for steps that would break a quorum and for irreversible steps
+ * without a recent backup. These findings block the plan unless the playbook accepts them.
+ * @param needsBackup false for plans that are themselves a recovery or a reset
  */
 export function guardQuorums<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(
-  seen: S,
-  out: readonly HostName[],
+  surveyed: S,
+  excluded: readonly HostName[],
   topology: Topology,
   needsBackup = true,
 ): S {
-  const rest = leaveOut(seen, out)
-  const found = breaking(rest.plan, rest.facts).flatMap(({ step, groups }) =>
+  const reduced = leaveOut(surveyed, excluded)
+  const quorumFindings = breaking(reduced.plan, reduced.facts).flatMap(({ step, groups }) =>
     groups.map(({ quorum, up, members }): Finding => ({
       code: BREAKS,
       severity: 'error',
@@ -28,6 +28,9 @@ export function guardQuorums<S extends Pick<Survey, 'plan' | 'facts' | 'findings
       help: `bring a member back first; or override it: accept ${BREAKS} with your reason`,
     })),
   )
-  const wanted = needsBackup ? backupWanted(topology, rest.plan, rest.facts) : []
-  return { ...rest, findings: [...rest.findings, ...settle(topology, majorityPages, found), ...wanted] }
+  const backupFindings = needsBackup ? backupWanted(topology, reduced.plan, reduced.facts) : []
+  return {
+    ...reduced,
+    findings: [...reduced.findings, ...settle(topology, majorityPages, quorumFindings), ...backupFindings],
+  }
 }

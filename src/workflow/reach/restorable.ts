@@ -23,12 +23,12 @@ import { openStore } from './store/open.ts'
 import { completeSetsOf, type SeenSet, seenSets } from './store/sets.ts'
 import type { Survey } from './survey.ts'
 
-/** The backup store's answer about a part of the cluster that is missing on the hosts. */
+/** Result of checking the backup store for a part of the cluster that is missing on the hosts. */
 export interface Restorable {
   readonly finding: Finding
-  /** The command to type. Absent unless the finding refuses the plan. */
+  /** The command to suggest. Set only if the finding blocks the plan. */
   readonly next?: string
-  /** Absent unless `next` is a restore. */
+  /** Set only if `next` is a restore. */
   readonly recipe?: RecipeName
 }
 
@@ -38,22 +38,22 @@ interface Connection {
 }
 
 /**
- * Asks the backup store whether it has what the plan would install empty. A healthy cluster costs no request, to hosts or store.
- * @returns undefined if nothing is missing, or if no complete set has it
+ * Checks whether the backup store has data that the plan would install empty. Makes no request for a healthy cluster.
+ * @returns undefined if nothing is missing, or if no complete backup contains the missing data
  */
 async function findRestorable(
   playbook: ValidPlaybook,
-  seen: Survey,
+  surveyed: Survey,
   { world, sessions }: Connection,
   io: Io,
 ): Promise<Restorable | undefined> {
   const { topology, without } = playbook
   if (topology.backup === undefined) return undefined
-  const questions = lossQuestions(topology, seen).filter(
-    ({ host }) => !seen.unreachable.has(host) && !without.includes(host),
+  const questions = lossQuestions(topology, surveyed).filter(
+    ({ host }) => !surveyed.unreachable.has(host) && !without.includes(host),
   )
-  const facts = new Map([...seen.facts, ...(await observe(questions, world, sessions)).facts])
-  const losses = findLosses(topology, { plan: seen.plan, facts }, without)
+  const facts = new Map([...surveyed.facts, ...(await observe(questions, world, sessions)).facts])
+  const losses = findLosses(topology, { plan: surveyed.plan, facts }, without)
   if (losses.length === 0) return undefined
 
   const sets = await listSets(topology.backup.store, playbook.folder, { world, sessions }, io)
@@ -61,7 +61,7 @@ async function findRestorable(
   return answers.find(({ next }) => next !== undefined) ?? answers[0]
 }
 
-/** Adds the store's finding to others. It replaces a finding of the same code, which knows only what the managers remember. */
+/** Adds the store's finding. It replaces a finding with the same code that is based only on the managers' records. */
 export function addRestorable<F extends Pick<Finding, 'code'>>(
   findings: readonly F[],
   finding: F,
@@ -69,18 +69,18 @@ export function addRestorable<F extends Pick<Finding, 'code'>>(
   return [finding, ...findings.filter(({ code }) => code !== finding.code)]
 }
 
-/** Returns the survey with the store's answer in it. */
+/** Adds the result of the backup store check to a survey. */
 export async function withRestorable(
   playbook: ValidPlaybook,
-  seen: Survey,
+  surveyed: Survey,
   connection: Connection,
   io: Io,
 ): Promise<Survey> {
-  const restorable = await findRestorable(playbook, seen, connection, io)
-  if (restorable === undefined) return seen
-  // RB0869 asks for a new backup, which cannot be made of what is lost.
-  const others = seen.findings.filter(({ code }) => restorable.recipe === undefined || code !== 'RB0869')
-  return { ...seen, restorable, findings: addRestorable(others, restorable.finding) }
+  const restorable = await findRestorable(playbook, surveyed, connection, io)
+  if (restorable === undefined) return surveyed
+  // Drop RB0869, which asks for a new backup: lost data cannot be backed up.
+  const others = surveyed.findings.filter(({ code }) => restorable.recipe === undefined || code !== 'RB0869')
+  return { ...surveyed, restorable, findings: addRestorable(others, restorable.finding) }
 }
 
 type Listing = readonly SeenSet[] | { readonly unreadable: string }
@@ -113,7 +113,7 @@ function judgeLoss(loss: Loss, sets: Listing, { topology, file }: ValidPlaybook)
   }
   if ('unreadable' in sets) {
     if (loss.code === 'RB1122') return undefined
-    // An empty cluster is wanted, whatever the store has.
+    // The playbook accepts an empty cluster, so the store's contents do not matter.
     if (topology.accepts?.some(({ code }) => code === loss.code)) return undefined
     const next = `runbook backup list ${quote(file)}`
     return unlessAccepted({ finding: refuseUnreadStore(loss, sets.unreadable, next), next })

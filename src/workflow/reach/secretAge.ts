@@ -3,19 +3,15 @@ import { isAbsolute, join } from 'node:path'
 import { userFolder } from '../../hosts/login/home.ts'
 import { decodeText, toUtf8 } from '../../plan/encoding.ts'
 import { openToOthers } from './openToOthers.ts'
-import type { Sources } from './secrets.ts'
+import type { Read, Sources } from './secrets.ts'
 
-type Read = { readonly value: string } | { readonly wrong: string }
-
-/** Files of identities (`AGE-SECRET-KEY-1…`, one a line), separated by ':'. Set by whoever runs runbook, never by a playbook. */
+/** Variable with the paths of age identity files, separated by ':'. A playbook cannot set it. */
 const VARIABLE = 'RUNBOOK_AGE_IDENTITIES'
 const ARMOR = '-----BEGIN AGE ENCRYPTED FILE-----'
-/** A secret, not an archive. */
 const MOST_BYTES = 1024 * 1024
 
 /**
- * What `age:PATH` holds: a file encrypted to recipients, of whom one is ours, beside the playbook. So it may lie in the repository,
- * and no program besides runbook is needed to read it.
+ * Decrypts an `age:PATH` secret. The encrypted file can be committed, and no external program is needed to read it.
  * @see https://age-encryption.org/v1
  */
 export async function readSecretAge(path: string, { env, folder }: Sources): Promise<Read> {
@@ -30,7 +26,7 @@ export async function readSecretAge(path: string, { env, folder }: Sources): Pro
   }
   const identities = readIdentities(env)
   if ('wrong' in identities) return identities
-  // Loaded only for playbooks that have such a secret: it brings its own cryptography.
+  // Import lazily, because the cryptography is slow to load and most playbooks do not need it.
   const { armor, Decrypter } = await import('age-encryption')
   try {
     const decrypter = new Decrypter()
@@ -44,7 +40,6 @@ export async function readSecretAge(path: string, { env, folder }: Sources): Pro
   }
 }
 
-/** The library's words, and what to do where they do not say. */
 function why(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error)
   if (/no identity matched/i.test(message))
@@ -56,15 +51,16 @@ function readIdentities(
   env: NodeJS.ProcessEnv,
 ): { readonly found: readonly string[] } | { readonly wrong: string } {
   const config = userFolder('config', env)
-  const named = env[VARIABLE] ?? ''
-  if (named === '' && config === undefined)
+  const configuredPaths = env[VARIABLE] ?? ''
+  if (configuredPaths === '' && config === undefined)
     return { wrong: `there is no home folder to look for identities in; name their file in ${VARIABLE}` }
-  const paths = named === '' ? [join(config ?? '', 'runbook', 'identities.txt')] : named.split(':')
+  const paths =
+    configuredPaths === '' ? [join(config ?? '', 'runbook', 'identities.txt')] : configuredPaths.split(':')
   const found: string[] = []
   for (const path of paths) {
     try {
-      const open = openToOthers(path)
-      if (open !== undefined) return { wrong: open }
+      const modeError = openToOthers(path)
+      if (modeError !== undefined) return { wrong: modeError }
       const lines = decodeText(readFileSync(path)).split('\n')
       found.push(...lines.map(line => line.trim()).filter(line => /^AGE-SECRET-KEY-/.test(line)))
     } catch (error) {

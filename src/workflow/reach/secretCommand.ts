@@ -1,17 +1,15 @@
 import { spawnSync } from 'node:child_process'
 import { isMute, isSomebodyThere } from '../terminal/mute.ts'
-import type { Sources } from './secrets.ts'
+import type { Read, Sources } from './secrets.ts'
 
-type Read = { readonly value: string } | { readonly wrong: string }
-
-/** Password managers. A playbook from a stranger may name one of these, and no other program. */
+/** Password managers that a playbook may call. Other programs are refused, since the playbook may be untrusted. */
 const KNOWN = ['age', 'bw', 'gopass', 'op', 'pass', 'secret-tool', 'security', 'sops', 'vault']
-/** More names, separated by commas, set by whoever runs runbook: never by a playbook. */
+/** Variable that allows more programs, separated by commas. A playbook cannot set it. */
 const MORE = 'RUNBOOK_SECRET_COMMANDS'
 const LIMIT_MS = 60_000
 const MOST_BYTES = 1024 * 1024
 
-/** What a password manager prints, without its last line end. No shell sees the words; quotes keep words together. */
+/** Runs a password manager without a shell, and returns its output without the final newline. */
 export function readSecretCommand(text: string, { env, folder }: Sources): Read {
   const words = splitWords(text)
   if (words === undefined) return { wrong: 'a quote is not closed' }
@@ -37,20 +35,20 @@ export function readSecretCommand(text: string, { env, folder }: Sources): Read 
         code === 'ETIMEDOUT' ? `'${program}' gave no answer within 60 s` : `'${program}' failed (${code})`,
     }
   }
-  const said = stderr.trim().split('\n').at(-1) ?? ''
+  const lastError = stderr.trim().split('\n').at(-1) ?? ''
   if (status !== 0)
     return {
-      wrong: `'${program}' ended with ${String(status)}${said === '' ? '' : `: ${said.slice(0, 200)}`}`,
+      wrong: `'${program}' ended with ${String(status)}${lastError === '' ? '' : `: ${lastError.slice(0, 200)}`}`,
     }
   const value = stdout.replace(/\r?\n$/, '')
   return value === '' ? { wrong: `'${program}' printed nothing` } : { value }
 }
 
-/** Asks the person at the terminal, without showing what is typed. Elsewhere it is missing. */
+/** Prompts for a secret without echoing the input. Fails if the session is not interactive. */
 export function readSecretPrompt(question: string, env: NodeJS.ProcessEnv): Read {
-  if (isMute(env)) return { wrong: 'nobody is asked: --no-input was given' }
+  if (isMute(env)) return { wrong: 'cannot prompt for it: --no-input was given' }
   if (!isSomebodyThere(env))
-    return { wrong: 'nobody is there to be asked: stdin or stderr is no terminal, or CI is set' }
+    return { wrong: 'cannot prompt for it: stdin or stderr is not a terminal, or CI is set' }
   const script = `printf '%s: ' "$1" >&2; stty -echo; trap 'stty echo' EXIT; IFS= read -r answer; echo >&2; printf %s "$answer"`
   const { status, stdout } = spawnSync('sh', ['-c', script, 'sh', question], {
     stdio: ['inherit', 'pipe', 'inherit'],
@@ -59,7 +57,7 @@ export function readSecretPrompt(question: string, env: NodeJS.ProcessEnv): Read
   return status !== 0 || stdout === '' ? { wrong: 'no answer was typed' } : { value: stdout }
 }
 
-/** Words as a shell would split them, without any of its expansions. Undefined: a quote is not closed. */
+/** Splits text into words with shell-style quoting but no expansion. Returns undefined for an unclosed quote. */
 export function splitWords(text: string): readonly string[] | undefined {
   const words: string[] = []
   let word: string | undefined

@@ -7,77 +7,77 @@ import { openToOthers } from './openToOthers.ts'
 import { readSecretAge } from './secretAge.ts'
 import { readSecretCommand, readSecretPrompt } from './secretCommand.ts'
 
-/** Every `{secret: …}` in a value of any depth, each once, sorted. */
+/** Returns all `{secret: …}` references nested in a value, sorted and without duplicates. */
 export function secretsIn(value: unknown): readonly string[] {
   const found = new Set<string>()
-  const visit = (one: unknown): void => {
-    if (Array.isArray(one)) one.forEach(visit)
-    else if (typeof one === 'object' && one !== null) {
-      if ('secret' in one && typeof one.secret === 'string') found.add(one.secret)
-      Object.values(one).forEach(visit)
+  const visit = (node: unknown): void => {
+    if (Array.isArray(node)) node.forEach(visit)
+    else if (typeof node === 'object' && node !== null) {
+      if ('secret' in node && typeof node.secret === 'string') found.add(node.secret)
+      Object.values(node).forEach(visit)
     }
   }
   visit(value)
   return [...found].sort()
 }
 
-/** Where references are looked up. */
+/** Context for resolving secret references. */
 export interface Sources {
   readonly env: NodeJS.ProcessEnv
-  /** The playbook's folder: `file:` is relative to it, and `cmd:` runs there. */
+  /** The playbook's folder. `file:` paths are relative to it, and `cmd:` commands run in it. */
   readonly folder: string
 }
 
 /**
- * Reads all of them before anything is done with any, `age:` too, which takes a moment.
- * @throws Quit as `readSecrets`
+ * Reads all secrets up front, including `age:` secrets, and returns a lookup function.
+ * @throws Quit that lists every secret that could not be read
  */
 export async function fetchSecrets(
   references: readonly string[],
   sources: Sources,
 ): Promise<(reference: string) => string> {
-  const opened = new Map<string, Read>()
+  const decrypted = new Map<string, Read>()
   for (const reference of references) {
     const [, path] = /^age:(.+)$/s.exec(reference) ?? []
-    if (path !== undefined) opened.set(reference, await readSecretAge(path, sources))
+    if (path !== undefined) decrypted.set(reference, await readSecretAge(path, sources))
   }
-  return readSecrets(references, sources, opened)
+  return readSecrets(references, sources, decrypted)
 }
 
-type Read = { readonly value: string } | { readonly wrong: string }
+export type Read = { readonly value: string } | { readonly wrong: string }
 
 /**
- * Reads all of them before anything is done with any.
- * @param opened what became of those that cannot be read at once
- * @throws Quit that names every one that is missing, empty or open to others
+ * Reads all secrets up front and returns a lookup function.
+ * @param decrypted results for the secrets that had to be read asynchronously
+ * @throws Quit that lists every secret that is missing, empty or readable by other users
  */
 export function readSecrets(
   references: readonly string[],
   sources: Sources,
-  opened: ReadonlyMap<string, Read> = new Map(),
+  decrypted: ReadonlyMap<string, Read> = new Map(),
 ): (reference: string) => string {
-  const known = new Map<string, string>()
-  const wrong: string[] = []
+  const values = new Map<string, string>()
+  const problems: string[] = []
   for (const reference of references) {
-    const seen = opened.get(reference) ?? readSecret(reference, sources)
-    if ('value' in seen) known.set(reference, seen.value)
-    else wrong.push(`${reference}: ${seen.wrong}`)
+    const result = decrypted.get(reference) ?? readSecret(reference, sources)
+    if ('value' in result) values.set(reference, result.value)
+    else problems.push(`${reference}: ${result.wrong}`)
   }
-  if (wrong.length > 0) {
-    const what = wrong.length === 1 ? 'a secret is missing' : `${wrong.length} secrets are missing`
+  if (problems.length > 0) {
+    const headline = problems.length === 1 ? 'a secret is missing' : `${problems.length} secrets are missing`
     throw new Quit(
       'unanswered',
-      `${what}\n${wrong.map(one => `  ${one}`).join('\n')}`,
+      `${headline}\n${problems.map(problem => `  ${problem}`).join('\n')}`,
       'set them, then run the same command again; nothing was changed',
     )
   }
   return reference => {
-    const value = known.get(reference)
+    const value = values.get(reference)
     if (value !== undefined) return value
-    const seen = readSecret(reference, sources)
-    if ('wrong' in seen) throw new Quit('unanswered', `a secret is missing: ${reference}: ${seen.wrong}`)
-    known.set(reference, seen.value)
-    return seen.value
+    const result = readSecret(reference, sources)
+    if ('wrong' in result) throw new Quit('unanswered', `a secret is missing: ${reference}: ${result.wrong}`)
+    values.set(reference, result.value)
+    return result.value
   }
 }
 
@@ -93,19 +93,19 @@ function readSecret(reference: string, { env, folder }: Sources): Read {
   if (kind === 'prompt') return readSecretPrompt(rest, env)
   if (reference.startsWith('age:'))
     return { wrong: 'it is not read at this point; use another kind of reference' }
-  return { wrong: 'neither env:NAME nor file:PATH, age:PATH, cmd:COMMAND or prompt:QUESTION' }
+  return { wrong: 'a secret reference must be env:NAME, file:PATH, age:PATH, cmd:COMMAND or prompt:QUESTION' }
 }
 
-/** The whole text but its last line end. Others may not be able to read it: what many can read is no secret. */
+/** Reads a secret file without its final newline. Refuses a file that other users can access. */
 function readSecretFile(path: string): Read {
   try {
     const stat = statSync(path)
     if (!stat.isFile()) return { wrong: `${path} is no file` }
-    const open = openToOthers(path)
-    if (open !== undefined) return { wrong: open }
+    const modeError = openToOthers(path)
+    if (modeError !== undefined) return { wrong: modeError }
     const bytes = toUtf8(readFileSync(path))
     const value = bytes.toString('utf8').replace(/\r?\n$/, '')
-    // Another encoding would give another secret, which an install would accept silently.
+    // A wrong encoding would yield a different password, which an installer would silently accept.
     if (!isUtf8(bytes) || /[\0\uFEFF]/.test(value))
       return { wrong: `${path} is neither UTF-8 nor UTF-16 with a byte order mark; save it as UTF-8` }
     return value === '' ? { wrong: `${path} is empty` } : { value }

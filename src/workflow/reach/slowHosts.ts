@@ -2,24 +2,25 @@ import type { Session } from '../../hosts/session.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Sessions } from '../../run/world.ts'
 
-/** Nobody wonders before; a host that died is given up only after 20 s. */
+/** Delay before slow hosts are reported. A dead host times out only after 20 s. */
 const PATIENCE_MS = 3_000
-/** More are counted. */
+/** Above this number, only the count of slow hosts is shown. */
 const MOST_NAMED = 5
 
 /**
- * Does something that asks many hosts, and names those that keep it waiting: one that is dead says nothing itself.
- * @param work gets the sessions to ask through
+ * Runs `work` and periodically prints which hosts have not responded yet.
+ * @param work receives the monitored sessions to use
  */
 export async function namingSlowHosts<T>(
   sessions: Sessions,
-  say: (text: string) => void,
+  print: (text: string) => void,
   work: (watched: Sessions) => Promise<T>,
   patienceMs = PATIENCE_MS,
 ): Promise<T> {
-  const open = new Map<HostName, number>()
-  const count = (host: HostName, by: number): void => void open.set(host, (open.get(host) ?? 0) + by)
-  const awaited = async <R>(host: HostName, answer: Promise<R>): Promise<R> => {
+  const pendingCalls = new Map<HostName, number>()
+  const count = (host: HostName, by: number): void =>
+    void pendingCalls.set(host, (pendingCalls.get(host) ?? 0) + by)
+  const track = async <R>(host: HostName, answer: Promise<R>): Promise<R> => {
     count(host, 1)
     try {
       return await answer
@@ -31,22 +32,22 @@ export async function namingSlowHosts<T>(
     const lease = session.lease?.bind(session)
     return {
       ...session,
-      probe: (lines, options) => awaited(host, session.probe(lines, options)),
-      ...(lease && { lease: act => awaited(host, lease(act)) }),
+      probe: (lines, options) => track(host, session.probe(lines, options)),
+      ...(lease && { lease: act => track(host, lease(act)) }),
     }
   }
-  let said = ''
+  let lastReported = ''
   const timer = setInterval(() => {
-    const silent = [...open].flatMap(([host, calls]) => (calls > 0 ? [host] : [])).sort()
-    const names = silent.length > MOST_NAMED ? `${silent.length} hosts` : silent.join(', ')
-    if (names !== '' && names !== said) say(`waiting for an answer from ${names}\n`)
-    said = names
+    const slowHosts = [...pendingCalls].flatMap(([host, calls]) => (calls > 0 ? [host] : [])).sort()
+    const names = slowHosts.length > MOST_NAMED ? `${slowHosts.length} hosts` : slowHosts.join(', ')
+    if (names !== '' && names !== lastReported) print(`waiting for an answer from ${names}\n`)
+    lastReported = names
   }, patienceMs)
   try {
     return await work({
       ...sessions,
       to: host =>
-        awaited(
+        track(
           host,
           sessions.to(host).then(session => watched(host, session)),
         ),

@@ -7,8 +7,8 @@ import type { Io } from '../terminal/io.ts'
 import { readSecretPrompt } from './secretCommand.ts'
 
 /**
- * How hosts are reached from here: as the playbook says, then as OpenSSH's configuration of this machine says. Pretend hosts are
- * reached as they themselves say, and have new keys each time.
+ * Builds the SSH options from the playbook, with this machine's OpenSSH configuration as the fallback. Simulated
+ * hosts bring their own options and keys.
  */
 export function sshOptions(
   hosts: Plan['hosts'],
@@ -28,7 +28,10 @@ export function sshOptions(
   }
 }
 
-/** By the playbook's reference, else by asking. Undefined where nobody can be asked: the login says then which key it was. */
+/**
+ * Returns a key's passphrase from the playbook's secret, or by prompting. Returns undefined if prompting is
+ * impossible.
+ */
 function passphraseOf(
   file: string,
   reference: string | undefined,

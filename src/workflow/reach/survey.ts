@@ -11,26 +11,26 @@ import { observe } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import type { Restorable } from './restorable.ts'
 
-/** The plan for what is there, and what it was made from. */
+/** A plan together with the facts that it was compiled from. */
 export interface Survey {
   readonly plan: Plan
   readonly facts: Facts
-  /** Every question that was asked. */
+  /** All facts that were queried. */
   readonly refs: readonly FactRef[]
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
   readonly findings: readonly Finding[]
-  /** Who held the hosts when they were first asked. */
+  /** Snapshot of the leases from the first query. */
   readonly before?: LeasesBefore
-  /** Set if a part of the cluster is missing and the backup store has it, or could not be read. */
+  /** Set if part of the cluster is missing and the backup store either has it or is unreadable. */
   readonly restorable?: Restorable
 }
 
-/** Answers may lead to new questions (a balancer's members once its kind is known); more rounds than this is a mistake in the catalog. */
+/** Facts can lead to further queries (a balancer's members, once its type is known). More rounds mean a catalog bug. */
 const MOST_ROUNDS = 4
 
 /**
- * Asks the hosts, every host's questions in one round trip, and makes the plan. Read-only by the sessions it is given.
- * @param without hosts that are not asked: nothing is known of them
+ * Reads facts and compiles the plan, repeating until the plan needs no further facts. Each round is one round trip.
+ * @param without hosts that are not queried
  */
 export async function survey(
   topology: Topology,
@@ -47,8 +47,8 @@ export async function survey(
   const before: LeasesBefore = { atMs: world.clock.now(), leases }
   for (let round = 0; round < MOST_ROUNDS; round++) {
     const plan = compile(topology, playbook, products, facts)
-    const open = questions(topology, products, plan).filter(ref => !asked.has(factKey(ref)))
-    if (open.length === 0) {
+    const unread = questions(topology, products, plan).filter(ref => !asked.has(factKey(ref)))
+    if (unread.length === 0) {
       return {
         plan,
         facts,
@@ -58,22 +58,22 @@ export async function survey(
         before,
       }
     }
-    for (const ref of open) asked.set(factKey(ref), ref)
-    const seen = await observe(
-      open.filter(ref => !unreachable.has(ref.host) && !without.includes(ref.host)),
+    for (const ref of unread) asked.set(factKey(ref), ref)
+    const observed = await observe(
+      unread.filter(ref => !unreachable.has(ref.host) && !without.includes(ref.host)),
       world,
       sessions,
       (host, lease) => {
         if (!leases.has(host)) leases.set(host, lease)
       },
     )
-    for (const [key, value] of seen.facts) facts.set(key, value)
-    for (const [host, error] of seen.unreachable) unreachable.set(host, error)
+    for (const [key, value] of observed.facts) facts.set(key, value)
+    for (const [host, error] of observed.unreachable) unreachable.set(host, error)
   }
   throw new Error(`after ${MOST_ROUNDS} rounds of questions the plan still asks new ones`)
 }
 
-/** The plan for bare hosts, or for the facts of an earlier survey: no host is asked, no secret is read. */
+/** Compiles the plan for empty hosts, or from earlier facts, without contacting hosts or reading secrets. */
 export function offline(
   topology: Topology,
   playbook: Digest,
@@ -84,10 +84,10 @@ export function offline(
   for (let round = 0; round < MOST_ROUNDS; round++) {
     const plan = compile(topology, playbook, products, facts)
     const refs = questions(topology, products, plan)
-    const open = refs.filter(ref => !facts.has(factKey(ref)))
-    if (open.length === 0)
+    const unread = refs.filter(ref => !facts.has(factKey(ref)))
+    if (unread.length === 0)
       return { plan, facts, refs, unreachable: new Map(), findings: findings(topology, products) }
-    for (const ref of open) facts.set(factKey(ref), null)
+    for (const ref of unread) facts.set(factKey(ref), null)
   }
   throw new Error(`after ${MOST_ROUNDS} rounds of questions the plan still asks new ones`)
 }

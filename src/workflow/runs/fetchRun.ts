@@ -12,7 +12,7 @@ import { adoptRun, type Origin } from './runFolder.ts'
 import { fetchSecrets, secretsIn } from '../reach/secrets.ts'
 import { connectWorld } from '../reach/connect.ts'
 
-/** Sessions to a playbook's hosts that no product is asked about. */
+/** Loads a playbook and opens sessions to its hosts, without reading any facts. */
 export async function reach(
   file: string,
   io: Io,
@@ -26,41 +26,42 @@ export async function reach(
 }
 
 /**
- * Brings the run of this playbook's cluster that held a host last here, else the newest that it keeps.
- * @returns its id @throws Quit when the host has none
+ * Downloads a run from a host: the run that last held the host, or else the newest run of this playbook.
+ * @returns the id of the run
+ * @throws Quit if the host has no such run
  */
 export async function fetchRun(host: string, file: string, runsDir: string, io: Io): Promise<string> {
   const { playbook, sessions } = await reach(file, io)
   const { hosts, name } = playbook.topology
   if (hosts[host] === undefined)
     throw new Quit('usage', `${file} has no host '${host}'`, `its hosts: ${Object.keys(hosts).join(', ')}`)
-  const others = new Set<string>()
+  const otherNames = new Set<string>()
   try {
-    const { seen } = await leaseStates([host], sessions)
-    // Ids say when a run began by the clocks of several machines; the host knows who held it last.
-    const last = seen[0]?.holder?.run
+    const { seen: leases } = await leaseStates([host], sessions)
+    // Prefer the host's last holder, because run ids are timestamps from different machines' clocks.
+    const lastHolder = leases[0]?.holder?.run
     const ids = [...(await listReplicas(host, sessions))].reverse()
-    for (const id of ids.sort((a, b) => Number(b === last) - Number(a === last))) {
-      const get = async (part: string): Promise<Buffer | undefined> => {
+    for (const id of ids.sort((a, b) => Number(b === lastHolder) - Number(a === lastHolder))) {
+      const download = async (part: string): Promise<Buffer | undefined> => {
         try {
-          const kept = await fetchReplica(host, `${id}/${part}.kept`, sessions)
-          if (kept?.length === 0) throw new Error(`its ${part} is empty, as after a loss of power`)
-          return kept
+          const content = await fetchReplica(host, `${id}/${part}.kept`, sessions)
+          if (content?.length === 0) throw new Error(`its ${part} is empty, as after a loss of power`)
+          return content
         } catch (error) {
           if (error instanceof Unreachable) throw error
-          const why = error instanceof Error ? error.message : String(error)
+          const reason = error instanceof Error ? error.message : String(error)
           throw new Quit(
             'invalid',
-            `what ${host} keeps of run ${id} is damaged: ${why}`,
-            'two hosts keep it: try the other one',
+            `the copy of run ${id} on ${host} is damaged: ${reason}`,
+            'two hosts have a copy of each run: try --from-host with the other host',
           )
         }
       }
-      const [plan, run, journal] = [await get('plan'), await get('run'), await get('journal')]
+      const [plan, run, journal] = [await download('plan'), await download('run'), await download('journal')]
       if (plan === undefined || run === undefined || journal === undefined) continue
-      const kept = JSON.parse(plan.toString()) as Plan
-      if (kept.name !== name) {
-        others.add(kept.name)
+      const fetchedPlan = JSON.parse(plan.toString()) as Plan
+      if (fetchedPlan.name !== name) {
+        otherNames.add(fetchedPlan.name)
         continue
       }
       const origin: Origin = {
@@ -69,7 +70,7 @@ export async function fetchRun(host: string, file: string, runsDir: string, io: 
         named: file,
         ssh: playbook.topology.ssh,
       }
-      adoptRun(runsDir, id, { plan: kept, origin, journal })
+      adoptRun(runsDir, id, { plan: fetchedPlan, origin, journal })
       io.err(`fetched run ${id} from ${host}\n`)
       return id
     }
@@ -79,16 +80,16 @@ export async function fetchRun(host: string, file: string, runsDir: string, io: 
   } finally {
     await sessions.closeAll()
   }
-  if (others.size > 0)
+  if (otherNames.size > 0)
     throw new Quit(
       'usage',
-      clean(`${host} keeps no run of ${name}, but of ${[...others].join(', ')}`),
-      "where `name:` of the playbook was changed since, put it back and try again; else it is another cluster's playbook",
+      clean(`${host} keeps no run of ${name}, only runs of ${[...otherNames].join(', ')}`),
+      'if you changed `name:` in the playbook, restore the old name and try again; otherwise this playbook belongs to another cluster',
     )
   throw new Quit(
     'usage',
     `${host} keeps no run of ${name}`,
-    'two hosts keep one: the first by name, and the first of another site or the second; try the other one. Where nobody has the run any more: ' +
-      `see that no host is at work on it (ps), then runbook lock break ${file} --reason WHY, and runbook plan ${file}`,
+    'two hosts have a copy of each run: the first host by name, and the next host (in another site, if there is one); try the other one. If no copy is left: ' +
+      `check with ps that no host still runs its commands, then runbook lock break ${file} --reason WHY, and runbook plan ${file}`,
   )
 }

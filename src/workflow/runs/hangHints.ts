@@ -13,14 +13,14 @@ interface Watched {
   readonly startedMs: number
   lastOutputMs: number
   hintedMs?: number
-  /** True while a command runs on the host. `abort` ends neither waits nor transfers. */
+  /** True while a command runs on the host. `runbook abort` cannot end waits or transfers. */
   isInCommand: boolean
 }
 
 /**
- * Adds a hint to a view: names `runbook abort` for a command that seems to hang.
+ * Wraps a view so that it suggests `runbook abort` for a command that seems to hang.
  * @param run the run as it is typed in a command
- * @param reattached steps whose commands an earlier controller began
+ * @param reattached steps whose commands an earlier controller started
  */
 export function withHangHints(view: View, plan: Plan, run: string, reattached: readonly StepId[]): View {
   const steps = new Map(plan.steps.map(step => [step.id, step]))

@@ -1,21 +1,21 @@
 import type { Run } from '../../run/fold.ts'
 
-/** What can be typed after a run that ended in doubt: a host that was only out of reach may know by itself, else a person has to look. */
+/** Lists the commands to choose from after a run ended in doubt. */
 export function inDoubtCommands({ steps }: Pick<Run, 'steps'>, id: string): string {
-  const [step, one] = [...steps].find(([, { state, failure }]) => state === 'in-doubt' && failure) ?? []
-  // What stood in its way is known, and no command's end is: a resume goes on there, as the summary says.
-  if (one?.failure?.why === 'interrupted') return ''
-  const lost = one?.failure?.why === 'unreachable' ? one.failure.host : undefined
+  const [step, stepRun] = [...steps].find(([, { state, failure }]) => state === 'in-doubt' && failure) ?? []
+  // The cause is known and no command is open, so the summary's advice to resume is enough.
+  if (stepRun?.failure?.why === 'interrupted') return ''
+  const unreachableHost = stepRun?.failure?.why === 'unreachable' ? stepRun.failure.host : undefined
   return [
-    ...(lost === undefined
+    ...(unreachableHost === undefined
       ? []
       : [
-          `When ${lost} can be reached again it may say by itself what became of it:`,
+          `When ${unreachableHost} is reachable again, a resume can ask it for the step's result:`,
           `  runbook resume ${id}`,
         ]),
     'Look at the host, then one of:',
-    `  runbook resume ${id} --assume ${step ?? ''}=done       it had been done`,
-    `  runbook resume ${id} --assume ${step ?? ''}=not-done   it had not: do it again`,
+    `  runbook resume ${id} --assume ${step ?? ''}=done       the step completed`,
+    `  runbook resume ${id} --assume ${step ?? ''}=not-done   it did not: run it again`,
     `  runbook rollback ${id}   undo what this run changed`,
     `  runbook abandon ${id}    leave it as it is\n`,
   ].join('\n')

@@ -1,7 +1,5 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { dirname } from 'node:path'
-import { products } from '../../catalog/index.ts'
 import { localUser } from '../../hosts/login/localUser.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { planDigest } from '../../plan/canonical.ts'
@@ -17,18 +15,17 @@ import {
   leaseStates,
   STALE_SECONDS,
 } from '../../run/leaseState.ts'
-import { openSessions, type Sessions } from '../../run/world.ts'
+import { type Sessions } from '../../run/world.ts'
 import { clean } from '../../views/clean.ts'
 import { duration } from '../../views/layout.ts'
-import { connectWorld } from '../reach/connect.ts'
-import { fetchSecrets, secretsIn } from '../reach/secrets.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { steadyClock } from '../terminal/steadyClock.ts'
 import { hasEnded, thisProcess } from '../terminal/thisProcess.ts'
+import { connectToRunHosts } from './reconnect.ts'
 import type { Kept } from './runFolder.ts'
 
-/** Who is at work here: person, machine, CI job, process. */
+/** Identity of this controller: user, machine, CI job and process. */
 export type Self = Pick<Holder, 'who' | 'from' | 'ci' | 'process'>
 
 export function self(env: NodeJS.ProcessEnv): Self {
@@ -41,7 +38,7 @@ export function self(env: NodeJS.ProcessEnv): Self {
   }
 }
 
-/** The page of the job that runs us, at the forges that say so. */
+/** Returns the URL of the current CI job (GitHub, GitLab, Jenkins, or RUNBOOK_CI_URL). */
 function ciUrl(env: NodeJS.ProcessEnv): string | undefined {
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: id } = env
   if (server !== undefined && repository !== undefined && id !== undefined)
@@ -49,36 +46,35 @@ function ciUrl(env: NodeJS.ProcessEnv): string | undefined {
   return env['CI_JOB_URL'] ?? env['BUILD_URL'] ?? env['RUNBOOK_CI_URL']
 }
 
-/** True only when the holder's process was here and is no more. */
-export function isGone({ process: at }: Holder): boolean {
-  return hasEnded(at)
+/** True only if the holder's process ran on this machine and has exited. */
+export function isGone({ process: processId }: Holder): boolean {
+  return hasEnded(processId)
 }
 
-/** Hosts held for a run. */
 export interface LockedHosts {
   readonly lease: Lease
   readonly holder: Holder
-  /** Nobody held any of them since `before`. */
+  /** True if no other controller has held any of the hosts since the `before` snapshot. */
   readonly untouched: boolean
 }
 
 export interface LockOptions {
   readonly run: string
-  /** Runs whose interrupted leases are ours to take: our own, and one that we wind up. */
+  /** Ids of earlier runs that this run replaces or rolls back. Their interrupted leases may be taken over. */
   readonly continues?: readonly string[]
   readonly lockTimeoutSeconds: number
-  /** What the hosts said of who holds them when they were looked at. */
+  /** Snapshot of the leases from when the hosts were first read. */
   readonly before?: LeasesBefore
-  /** `run` is a drill's id. */
+  /** Set if `run` is the id of a drill. */
   readonly drill?: true
   readonly backup?: boolean
-  /** Why it runs although the hosts are frozen. */
+  /** The operator's reason for running although the hosts are frozen. */
   readonly despiteFreeze?: string
   readonly onUnsure?: TakeOptions['onUnsure']
   readonly io: Io
 }
 
-/** Takes the lease on all of these hosts. @throws Quit that shows the holder, after waiting as long as wanted */
+/** Takes the lease on all these hosts. @throws Quit that names the current holder, after the lock timeout */
 export async function lockHosts(
   hosts: readonly HostName[],
   plan: Plan,
@@ -97,7 +93,7 @@ export async function lockHosts(
     since: new Date(Date.now()).toISOString(),
     ...(options.despiteFreeze !== undefined && { reason: options.despiteFreeze }),
   }
-  let waits = false
+  let hasAnnouncedWait = false
   const taken = await takeLease(hosts, sessions, holder, {
     nonce: newNonce(),
     continues: [run, ...(options.continues ?? [])],
@@ -105,8 +101,8 @@ export async function lockHosts(
     mayPass: passOf(options),
     waitSeconds: options.lockTimeoutSeconds,
     onWait(blocked) {
-      if (!waits) io.err(`waiting for ${leaseLine(blocked)}\n`)
-      waits = true
+      if (!hasAnnouncedWait) io.err(`waiting for ${leaseLine(blocked)}\n`)
+      hasAnnouncedWait = true
     },
     clock: steadyClock(),
     ...(options.before && { before: options.before }),
@@ -116,7 +112,7 @@ export async function lockHosts(
   throw locked(taken.blocked)
 }
 
-/** Who is let through a freeze: whoever gives a reason, and backups where it says so. */
+/** Returns the test for passing a freeze: runs with `--despite-freeze` pass, and backups if the freeze allows them. */
 export function passOf({
   despiteFreeze,
   backup,
@@ -125,10 +121,7 @@ export function passOf({
     despiteFreeze !== undefined || (backup === true && allows?.includes('backup') === true)
 }
 
-/**
- * What is seen while somebody else is at work may break any rule: then that is what to say.
- * @throws Quit 'locked' when a run that is not among `continues` holds one of the hosts
- */
+/** Throws Quit 'locked' if a run that is not listed in `continues` holds one of the hosts. */
 export async function requireUnlocked(
   hosts: readonly HostName[],
   sessions: Sessions,
@@ -138,26 +131,26 @@ export async function requireUnlocked(
   requireFree((await leaseStates(hosts, sessions)).seen, continues, mayPass)
 }
 
-/** @throws Quit 'locked' when a run that is not among `continues` held one of the hosts when they were looked at */
+/** Like `requireUnlocked`, but checks an earlier snapshot instead of querying the hosts. */
 export function requireUnlockedBefore(
   hosts: readonly HostName[],
   { leases }: LeasesBefore,
   continues: readonly string[] = [],
   mayPass?: TakeOptions['mayPass'],
 ): void {
-  const seen = hosts.flatMap(host => {
+  const states = hosts.flatMap(host => {
     const lease = leases.get(host)
     return lease === undefined ? [] : [leaseState(host, lease)]
   })
-  requireFree(seen, continues, mayPass)
+  requireFree(states, continues, mayPass)
 }
 
 function requireFree(
-  seen: readonly HostLease[],
+  states: readonly HostLease[],
   continues: readonly string[],
   mayPass: TakeOptions['mayPass'],
 ): void {
-  const blocked = seen.find(
+  const blocked = states.find(
     ({ state, holder }) =>
       state !== 'free' &&
       !continues.includes(holder?.run ?? '') &&
@@ -170,7 +163,7 @@ export function newNonce(): string {
   return randomBytes(16).toString('hex')
 }
 
-/** Gives the hosts back, with one line in the audit log of each. Hosts that cannot be told are named. */
+/** Releases the hosts and writes a line to each host's audit log. Warns about hosts that did not confirm. */
 export async function unlockHosts(
   { lease, holder }: Pick<LockedHosts, 'lease' | 'holder'>,
   how: Ending['how'],
@@ -185,90 +178,84 @@ export async function unlockHosts(
   const { untold } = ended
   if (untold.length > 0)
     io.err(
-      `${untold.join(', ')} could not be told that this run is over; it counts as gone after ${STALE_SECONDS} s\n`,
+      `${untold.join(', ')} could not be told that this run is over; the lock there expires after ${STALE_SECONDS} s\n`,
     )
   return ended
 }
 
-/** Whether this is no run but a single command of `exec`, of which no folder is kept. */
+/** True if the id belongs to a single `runbook exec` command, which has no run folder. */
 export function isCommand(run: string): boolean {
   return run.startsWith('exec-')
 }
 
 function locked(blocked: HostLease): Quit {
-  const { state, holder } = blocked
-  const run = holder?.run ?? ''
-  // Killed here a moment ago: no use to wait for it.
-  const isOver = state === 'interrupted' || (state === 'held' && holder !== undefined && isGone(holder))
-  const help =
-    isOver && isCommand(run)
-      ? 'that was a single command (exec) whose runbook was killed: see that it has ended there, then runbook lock break FILE --reason WHY'
-      : isOver && holder?.drill === true
-        ? `that drill is not over. One of: runbook drill resume ${run} | runbook drill stop FILE, then runbook lock break FILE --reason WHY`
-        : isOver
-          ? `that run is not over. One of: runbook resume ${run} | runbook resume --from-host ${blocked.host} FILE | runbook rollback ${run} | runbook abandon ${run}`
-          : state === 'frozen'
-            ? "ask who froze it; then runbook lock release FILE ends it, and --despite-freeze 'WHY' lets one run through"
-            : `wait with --lock-timeout 10m; a holder that is gone counts as such after ${STALE_SECONDS} s; runbook lock status FILE`
-  return new Quit('locked', `${leaseLine(blocked)}\nnothing was changed`, help)
+  return new Quit('locked', `${leaseLine(blocked)}\nnothing was changed`, suggestUnlock(blocked))
 }
 
-/** Who holds a host, on one line. Its words come from a host, so they are cleaned. */
+function suggestUnlock({ host, state, holder }: HostLease): string {
+  const run = holder?.run ?? ''
+  if (state === 'frozen')
+    return "ask who froze it; then runbook lock release FILE ends it, and --despite-freeze 'WHY' lets one run through"
+  // Waiting is pointless if the holder was a process on this machine that has just been killed.
+  const isAbandoned = state === 'interrupted' || (state === 'held' && holder !== undefined && isGone(holder))
+  if (!isAbandoned)
+    return `wait with --lock-timeout 10m; a holder that is silent for ${STALE_SECONDS} s counts as gone; runbook lock status FILE`
+  if (isCommand(run))
+    return 'a `runbook exec` was killed while it held the lock: check that its command has ended on the host, then runbook lock break FILE --reason WHY'
+  if (holder?.drill === true)
+    return `that drill is not over. One of: runbook drill resume ${run} | runbook drill stop FILE, then runbook lock break FILE --reason WHY`
+  return `that run is not over. One of: runbook resume ${run} | runbook resume --from-host ${host} FILE | runbook rollback ${run} | runbook abandon ${run}`
+}
+
+/** Describes a host's lease in one line. The fields come from the host, so control characters are removed. */
 export function leaseLine({ host, state, holder, ageSeconds, leftSeconds }: HostLease): string {
   if (state === 'free' || holder === undefined) return `${host}: free`
-  const sign =
+  const timing =
     state === 'frozen'
       ? `${leftSeconds === undefined ? '' : `, for another ${duration(leftSeconds)}`}${holder.allows === undefined ? '' : `, but for: ${holder.allows.join(', ')}`}`
       : ageSeconds === undefined
-        ? ', the host was started anew since'
+        ? ', the host has rebooted since'
         : `, last sign ${duration(ageSeconds)} ago`
-  const what =
+  const status =
     state === 'frozen' ? 'frozen' : `${state} by run ${holder.run} of plan ${holder.plan.slice(0, 12)}`
   const ci = holder.ci === undefined ? '' : `, ${holder.ci}`
   const reason = holder.reason === undefined ? '' : `: ${holder.reason}`
-  return clean(`${host}: ${what} by ${holder.who}@${holder.from} since ${holder.since}${ci}${sign}${reason}`)
+  return clean(
+    `${host}: ${status} by ${holder.who}@${holder.from} since ${holder.since}${ci}${timing}${reason}`,
+  )
 }
 
 /**
- * Makes free what a run that is not at work any more still keeps others off. What it did stays.
- * @param result what the audit log of each host says of its end
- * @returns how many hosts that were, and those that could not be told
- * @throws Quit 'locked' when the run is at work
+ * Releases the locks that an inactive run still holds. Undoes nothing.
+ * @param result the outcome to write to each host's audit log
+ * @returns the number of hosts released, and the unreachable hosts
+ * @throws Quit 'locked' if the run is still active
  */
 export async function releaseRun(
   { at, plan, origin }: Pick<Kept, 'at' | 'plan' | 'origin'>,
   result: string,
   io: Io,
 ): Promise<{ readonly freed: number; readonly untold: readonly Unreachable[] }> {
-  const folder = dirname(origin.playbook)
-  const secret = await fetchSecrets(secretsIn([plan.hosts]), { env: io.env, folder })
-  const world = connectWorld({
-    hosts: plan.hosts,
-    ssh: origin.ssh,
-    folder,
-    products,
-    secret,
-    may: 'change',
-    io,
-  })
-  const sessions = openSessions(plan.hosts, world.connect)
+  const { sessions } = await connectToRunHosts(origin, plan, io)
   try {
-    const { seen, unreachable } = await leaseStates(lockableOf(plan), sessions)
-    const ours = seen.filter(one => one.holder?.run === at.id && one.state !== 'free')
-    const alive = ours.find(one => one.state === 'held' && one.holder !== undefined && !isGone(one.holder))
+    const { seen: leases, unreachable } = await leaseStates(lockableOf(plan), sessions)
+    const runLeases = leases.filter(lease => lease.holder?.run === at.id && lease.state !== 'free')
+    const alive = runLeases.find(
+      lease => lease.state === 'held' && lease.holder !== undefined && !isGone(lease.holder),
+    )
     if (alive) {
-      const help = 'stop it first, or wait until it counts as gone'
-      throw new Quit('locked', `${leaseLine(alive)}\nit is still at work`, help)
+      const help = 'stop that run first, or wait until its lock expires'
+      throw new Quit('locked', `${leaseLine(alive)}\nthat run is still active`, help)
     }
-    // A lease that was left is over already; one of ours takes its place, and ends for good.
+    // A lease marked 'left' cannot be ended a second time, so take a new lease and release that.
     const held = await lockHosts(
-      ours.map(one => one.host),
+      runLeases.map(lease => lease.host),
       plan,
       sessions,
       { run: at.id, lockTimeoutSeconds: 0, io },
     )
     await unlockHosts(held, 'released', result, io)
-    return { freed: ours.length, untold: unreachable }
+    return { freed: runLeases.length, untold: unreachable }
   } finally {
     await sessions.closeAll()
   }

@@ -12,71 +12,71 @@ import { type Kept, type Origin, parsed, type RunFolder, runIds, typedRun } from
 import { scopeOf, WOUND } from './runLocked.ts'
 
 /**
- * @throws Quit when another run here has wound this one up, by undoing it or by a new plan in its place: what its journal calls done need not
- *   be there any more
+ * Throws Quit if a later local run rolled this run back or replaced it. The journal no longer describes the hosts
+ * then.
  */
 export function requireNotReplaced({ at: { id, folder }, origin }: Pick<Kept, 'at' | 'origin'>): void {
   const runsDir = dirname(folder)
-  const by = runIds(runsDir).find(other => {
+  const successor = runIds(runsDir).find(other => {
     try {
       const { winds } = parsed(join(runsDir, other, 'run.json')) as Partial<Origin>
       return other !== id && winds?.includes(id) === true
     } catch {
-      // Damage to another run's folder is for whoever needs that one.
+      // Ignore damage in the folder of an unrelated run.
       return false
     }
   })
-  if (by === undefined) return
+  if (successor === undefined) return
   throw new Quit(
     'stale',
-    `run ${id} was wound up by run ${by}: what it had done need not be there any more`,
-    `runbook resume ${by} goes on with that one; runbook plan ${origin.named} says what is left to do`,
+    `run ${id} was replaced or rolled back by run ${successor}, so its changes may be gone`,
+    `runbook resume ${successor} continues the newer run; runbook plan ${origin.named} says what is left to do`,
   )
 }
 
-/** @throws Quit when its journal cannot be written: then nothing can be begun */
 export function requireWritable({ id, folder, journal }: RunFolder): void {
   try {
     accessSync(journal, constants.W_OK)
   } catch (error) {
     throw new Quit(
       'usage',
-      `run ${id} cannot be gone on with in ${folder}: ${(error as Error).message}`,
-      'nothing was changed; be the user who began it, or fetch it: runbook resume --from-host HOST FILE --runs-dir elsewhere',
+      `run ${id} cannot be resumed in ${folder}: ${(error as Error).message}`,
+      'nothing was changed; resume as the user who started the run, or fetch a copy: runbook resume --from-host HOST FILE --runs-dir elsewhere',
     )
   }
 }
 
-/** @throws Quit unless this version may go on with it: the same minor one, as steps may mean something else in another */
-export function requireSameVersion({ at, origin }: Kept, now: string): void {
+/**
+ * Throws Quit unless the run was started by the same minor version. Steps may mean something else in other versions.
+ */
+export function requireSameVersion({ at, origin }: Kept, currentVersion: string): void {
   const minor = (version: string): string => version.split('.').slice(0, 2).join('.')
-  if (origin.tool === undefined || minor(origin.tool) === minor(now)) return
+  if (origin.tool === undefined || minor(origin.tool) === minor(currentVersion)) return
   throw new Quit(
     'stale',
-    `run ${at.id} was begun by runbook ${origin.tool}, and this is ${now}`,
-    `go on with runbook ${minor(origin.tool)}, or plan anew from what is there: runbook resume ${at.id} --replan`,
+    `run ${at.id} was started by runbook ${origin.tool}, but this is runbook ${currentVersion}`,
+    `resume with runbook ${minor(origin.tool)}, or make a new plan from the current state: runbook resume ${at.id} --replan`,
   )
 }
 
-/** So far back the hosts are asked who held them. */
+/** Number of audit log lines that are searched for later runs. */
 const MOST_LINES = 200
 
 /**
- * Nobody sees the rest of a plan again before it is gone on with, so it must still be for what is there. One command (exec) in between, to
- * mend what made it fail, is no other plan, and neither is a backup that was made.
- * @throws Quit 'stale' when another run has held one of its hosts since
+ * Throws Quit 'stale' if another run has held one of the hosts since this run, because a resume does not show the
+ * plan again. `runbook exec` commands and completed backups do not count.
  */
 export async function requireNoLaterRun({ at, plan }: Kept, sessions: Sessions, cwd: string): Promise<void> {
-  const { seen } = await leaseStates(scopeOf(plan), sessions)
+  const { seen: leases } = await leaseStates(scopeOf(plan), sessions)
   const others = await Promise.all(
-    seen.map(async ({ host, state, holder }) => {
-      // Who is at work there now, or not over, is told when the hosts are taken.
+    leases.map(async ({ host, state, holder }) => {
+      // Active and unfinished holders are reported later, when the hosts are locked.
       if (state !== 'free' || holder === undefined || holder.run === at.id) return []
       const text = await (await sessions.to(host)).audit?.(MOST_LINES)
       const lines = (text ?? '').split('\n').flatMap(audited)
-      const ours = lines.findLastIndex(({ run }) => run === at.id)
-      const since = ours < 0 ? [{ ...holder, did: 'began' }] : lines.slice(ours + 1)
-      return since.filter(line => isOther(line, since)).map(line => ({ ...line, host }))
+      const lastOwnIndex = lines.findLastIndex(({ run }) => run === at.id)
+      const laterEntries = lastOwnIndex < 0 ? [{ ...holder, did: 'began' }] : lines.slice(lastOwnIndex + 1)
+      return laterEntries.filter(line => isOther(line, laterEntries)).map(line => ({ ...line, host }))
     }),
   )
   const [other] = others.flat()
@@ -84,12 +84,12 @@ export async function requireNoLaterRun({ at, plan }: Kept, sessions: Sessions, 
   const { run = '', who = '', from = '', host } = other
   throw new Quit(
     'stale',
-    clean(`run ${run} of ${who}@${from} has held ${host} since run ${at.id} did`),
-    `nothing was changed; runbook resume ${typedRun(at, cwd)} --replan shows what is left to do by now, and asks`,
+    clean(`run ${run} of ${who}@${from} locked ${host} after run ${at.id} stopped`),
+    `nothing was changed; runbook resume ${typedRun(at, cwd)} --replan makes a new plan for the remaining work, and asks before it runs`,
   )
 }
 
-/** What a line of a host's audit log says that matters here. */
+/** The fields of an audit log line that are needed to detect later runs. */
 interface Audited {
   readonly did?: string
   readonly run?: string
@@ -107,67 +107,69 @@ function audited(line: string): readonly Audited[] {
   }
 }
 
-/** It began a run that may have changed what a plan is for. */
-function isOther({ did, run = '', backup }: Audited, since: readonly Audited[]): boolean {
+/** True if the entry starts a run that may have changed the hosts. */
+function isOther({ did, run = '', backup }: Audited, laterEntries: readonly Audited[]): boolean {
   if (did !== 'began' || isCommand(run)) return false
-  const last = since.findLast(one => one.run === run && one.did !== 'began')
+  const last = laterEntries.findLast(entry => entry.run === run && entry.did !== 'began')
   return last?.did !== 'stepped back' && !(backup === true && last?.result === 'ok')
 }
 
 /**
- * What became of a run on another machine stands in no folder here, but hosts keep it. One that cannot be asked says nothing.
- * @throws Quit 'stale' when it was gone on with or wound up there: what is here would be done or undone a second time
+ * Checks the hosts' copies of the run for progress made on another machine. Unreachable hosts are ignored.
+ * @throws Quit 'stale' if the run was resumed, replaced or rolled back elsewhere
  */
 export async function requireNewestCopy({ at, plan, past, origin }: Kept, sessions: Sessions): Promise<void> {
   const hosts = scopeOf(plan).flatMap(name => plan.hosts[name] ?? [])
-  const ours = readFileSync(at.journal).subarray(0, past.bytes)
+  const localJournal = readFileSync(at.journal).subarray(0, past.bytes)
   await Promise.all(
     replicaHosts(hosts).map(async host => {
-      const get = (file: string): Promise<Buffer | undefined> =>
+      const download = (file: string): Promise<Buffer | undefined> =>
         fetchReplica(host, `${at.id}/${file}`, sessions).catch(() => undefined)
-      const [by, theirs] = await Promise.all([get(WOUND), get('journal.kept')])
-      if (by !== undefined)
+      const [successor, remoteJournal] = await Promise.all([download(WOUND), download('journal.kept')])
+      if (successor !== undefined)
         throw new Quit(
           'stale',
-          clean(`run ${at.id} was wound up by run ${by.toString().trim()}, which ${host} knows of`),
-          `what it had done need not be there any more; runbook plan ${origin.named} says what is left to do`,
+          clean(
+            `run ${at.id} was replaced or rolled back by run ${successor.toString().trim()}, according to ${host}`,
+          ),
+          `its changes may be gone; runbook plan ${origin.named} says what is left to do`,
         )
-      // A copy may also have a few records that were lost here when the controller was.
+      // A longer copy is not enough: it may only hold records that were lost locally in a crash.
       const isFurther =
-        theirs?.subarray(0, ours.length).equals(ours) === true &&
-        theirs.subarray(ours.length).includes('"kind":"run-started"')
+        remoteJournal?.subarray(0, localJournal.length).equals(localJournal) === true &&
+        remoteJournal.subarray(localJournal.length).includes('"kind":"run-started"')
       if (isFurther)
         throw new Quit(
           'stale',
-          `run ${at.id} was gone on with on another machine`,
-          `runbook resume --from-host ${host} ${origin.named} fetches what it has come to`,
+          `run ${at.id} was resumed on another machine`,
+          `runbook resume --from-host ${host} ${origin.named} fetches its current state`,
         )
     }),
   )
 }
 
-/** @throws Quit unless nobody can say how this step ended, so that a person has to */
+/** Throws Quit unless the step's result is unknown, which `--assume` requires. */
 export function requireInDoubt(kept: Pick<Kept, 'at' | 'plan' | 'past'>, step: StepId): void {
   const { state, sent } = runOf(kept).steps.get(step) ?? {}
   if (state === 'in-doubt' || state === 'running' || sent === true) return
   throw new Quit(
     'usage',
-    `${step} is in no doubt: it ${state === 'done' ? 'is done' : state === 'failed' ? 'failed, and is begun anew' : 'was not begun'}`,
+    `${step} is not in doubt: it ${state === 'done' ? 'is done' : state === 'failed' ? 'failed, and a resume runs it again' : 'never started'}`,
     `runbook resume ${kept.at.id}`,
   )
 }
 
-/** A host says at once what became of a command that is over; who is at it says nothing for so long. */
+/** A host reports a finished job immediately. A job that gives no result for this long counts as running. */
 const SAYS_WITHIN_MS = 10_000
 
-/** So many are asked about at once, so that each is answered in time where a host lets us have few shells. */
+/** Jobs queried concurrently per host. Kept low, so that a host that allows few sessions still answers in time. */
 const AT_ONCE = 8
 
 /**
- * What a run began may not be planned anew, undone or taken for ended while a host is at it: the same would be done twice, or come about
- * after it was undone. A host that cannot be asked is left to whoever needs it. Only where the hosts are ours nothing begins behind our back.
- * @param step asks about this one alone
- * @throws Quit 'locked' that names the command
+ * Checks that none of a run's commands is still running, before the run is replanned, rolled back or given a verdict.
+ * Unreachable hosts are ignored. The result is reliable only while the hosts are locked.
+ * @param step check only this step
+ * @throws Quit 'locked' that names the running command
  */
 export async function requireEnded(
   kept: Pick<Kept, 'at' | 'plan' | 'past'>,
@@ -175,42 +177,42 @@ export async function requireEnded(
   step?: StepId,
 ): Promise<void> {
   const { at, plan } = kept
-  const commands = unheardCommands(kept).filter(one => step === undefined || one.step.id === step)
+  const commands = unheardCommands(kept).filter(command => step === undefined || command.step.id === step)
   const isBusy = async ({ host, job }: AtWork): Promise<boolean> => {
     let timer: NodeJS.Timeout | undefined
-    const late = new Promise<true>(resolve => {
+    const timeout = new Promise<true>(resolve => {
       timer = setTimeout(() => {
         resolve(true)
       }, SAYS_WITHIN_MS)
     })
-    const over = async (): Promise<false> => {
+    const attach = async (): Promise<false> => {
       const session = await sessions.to(host)
       const options = { job, timeoutMs: SAYS_WITHIN_MS, onLine: () => undefined }
       await session.exec({ argv: ['true'], env: {} }, { ...options, attachOnly: true })
       return false
     }
     try {
-      return await Promise.race([late, over().catch(() => false)])
+      return await Promise.race([timeout, attach().catch(() => false)])
     } finally {
       clearTimeout(timer)
     }
   }
-  const firstOn = async (host: HostName): Promise<AtWork | undefined> => {
-    const own = commands.filter(one => one.host === host)
-    for (let from = 0; from < own.length; from += AT_ONCE) {
-      const some = own.slice(from, from + AT_ONCE)
-      const busy = await Promise.all(some.map(isBusy))
-      const found = some.find((_, i) => busy[i])
+  const findRunningOn = async (host: HostName): Promise<AtWork | undefined> => {
+    const hostCommands = commands.filter(command => command.host === host)
+    for (let from = 0; from < hostCommands.length; from += AT_ONCE) {
+      const group = hostCommands.slice(from, from + AT_ONCE)
+      const busy = await Promise.all(group.map(isBusy))
+      const found = group.find((_, i) => busy[i])
       if (found !== undefined) return found
     }
     return undefined
   }
-  const found = await Promise.all(Object.keys(plan.hosts).map(firstOn))
-  const first = found.find(one => one !== undefined)
+  const found = await Promise.all(Object.keys(plan.hosts).map(findRunningOn))
+  const first = found.find(command => command !== undefined)
   if (first === undefined) return
   throw new Quit(
     'locked',
-    clean(`${first.host} is still at what run ${at.id} began: ${first.shown}`),
-    `wait until it has ended, or end it: runbook abort ${at.id} ${first.step.id}; nothing was changed`,
+    clean(`${first.host} is still running a command of run ${at.id}: ${first.shown}`),
+    `wait until the command ends, or kill it: runbook abort ${at.id} ${first.step.id}; nothing was changed`,
   )
 }

@@ -1,12 +1,12 @@
 import type { Facts } from '../../plan/fact.ts'
 import { moved, movedLine } from '../../plan/moved.ts'
 
-/** The answers that are not what they were, a line each: host, question, what was seen then and is now. */
+/** Formats one line for each fact that changed, with the host, the old value and the new value. */
 export function movedLines(before: Facts, after: Facts): readonly string[] {
-  const answers = moved(before, after)
+  const changes = moved(before, after)
   return [
-    ...answers.slice(0, MOST_SHOWN).map(one => `  ${movedLine(one)}`),
-    ...(answers.length > MOST_SHOWN ? [`  ... and ${answers.length - MOST_SHOWN} more`] : []),
+    ...changes.slice(0, MOST_SHOWN).map(change => `  ${movedLine(change)}`),
+    ...(changes.length > MOST_SHOWN ? [`  ... and ${changes.length - MOST_SHOWN} more`] : []),
   ]
 }
 

@@ -7,7 +7,7 @@ import { readJournal } from '../../run/journal.ts'
 import { jobName } from '../../run/runOp.ts'
 import type { Kept, RunFolder } from './runFolder.ts'
 
-/** A command of a run that its host may still be at. */
+/** A command of a run that may still be running on its host. */
 export interface AtWork {
   readonly step: Step
   readonly host: HostName
@@ -15,18 +15,20 @@ export interface AtWork {
   readonly shown: string
 }
 
-/** What became of a run by its journal. */
 export function runOf({ at, plan, past }: Pick<Kept, 'at' | 'plan' | 'past'>): Run {
   return foldAll(fresh(at.id, plan, planDigest(plan)), past.events)
 }
 
-/** Commands that were begun and are not known to have ended. Short ones that were sent together and not heard of are not among them. */
+/**
+ * Lists the commands that started and have no recorded end. Excludes batched commands that the host never reported
+ * on.
+ */
 export function openCommands(kept: Pick<Kept, 'at' | 'plan' | 'past'>): readonly AtWork[] {
   const { steps } = runOf(kept)
   return unheardCommands(kept).filter(({ step, op }) => steps.get(step.id)?.open === op)
 }
 
-/** Those, and all that their host may have gone on to by itself since. */
+/** Lists the open commands, plus all later commands that their hosts may have started on their own. */
 export function unheardCommands(
   kept: Pick<Kept, 'at' | 'plan' | 'past'>,
 ): readonly (AtWork & { readonly op: number })[] {
@@ -34,15 +36,15 @@ export function unheardCommands(
   return kept.plan.steps.flatMap(step => {
     const { open, sent, attempt = 0 } = steps.get(step.id) ?? {}
     const first = sent ? 0 : (open ?? Infinity)
-    return step.run.flatMap((one, op) => {
-      if (op < first || !('exec' in one)) return []
+    return step.run.flatMap((planned, op) => {
+      if (op < first || !('exec' in planned)) return []
       const job = jobName(kept.at.id, step, sent ? attempt + 1 : attempt, op)
-      return [{ step, op, host: one.on ?? step.host, job, shown: showOp(one) }]
+      return [{ step, op, host: planned.on ?? step.host, job, shown: showOp(planned) }]
     })
   })
 }
 
-/** Whether something that a run began may not be over. So it is, too, where its journal cannot be read. */
+/** True if an op of the run may still be running, or if the journal is unreadable. */
 export function isUnsettled({ at, plan }: { readonly at: RunFolder; readonly plan: Plan }): boolean {
   if (!existsSync(at.journal)) return false
   try {

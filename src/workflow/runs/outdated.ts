@@ -29,9 +29,9 @@ function commitOf(ref: FactRef, facts: Facts): string | undefined {
   return (facts.get(factKey(ref)) as { readonly commit: string } | null | undefined)?.commit
 }
 
-/** True if the playbook, or a file that it names, differs from what the plan was made from. Says so if that cannot be told. */
+/** True if the playbook or a file that it names has changed since planning. Warns if the playbook cannot be loaded. */
 export async function hasPlaybookChanged({ origin }: Kept, io: Io): Promise<boolean> {
-  // Another version may resolve the same text to other defaults.
+  // Another version of runbook may compute a different digest for the same playbook.
   if (origin.inputs === undefined || origin.tool !== packageVersion()) return false
   try {
     const now = await loadValidPlaybook(origin.playbook, { ...io, err: () => undefined })
@@ -43,7 +43,7 @@ export async function hasPlaybookChanged({ origin }: Kept, io: Io): Promise<bool
   }
 }
 
-/** Returns one sentence for each pinned git branch that has a newer commit by now. */
+/** Returns one sentence for each pinned git branch that now points to a different commit. */
 export async function findMovedBranches(
   { origin }: Kept,
   world: World,
@@ -65,7 +65,7 @@ export async function findMovedBranches(
   return [...new Set(sentences)]
 }
 
-/** True if a run has failed on an archive that is corrupt, or that could not be read back twice. No resume makes it again. */
+/** True if a resume cannot help, because a backup archive is corrupt or was unreadable twice. */
 export function isBeyondResume({ steps }: Pick<Run, 'steps'>): boolean {
   return [...steps.values()].some(
     ({ failure, attempt }) =>
@@ -80,16 +80,18 @@ function typedFile({ named, playbook }: Origin, cwd: string): string {
   return quote(resolve(cwd, named) === playbook ? named : playbook)
 }
 
-/** Returns the command that makes a new plan in place of the rest of a failed run. */
-function replanCommand(begun: Begun, cwd: string): string {
-  const { by } = begun.origin
-  // A run that still holds its hosts lets only its own successor in.
-  if (isUnsettled(begun) || (by !== undefined && by.verb !== 'backup'))
-    return `runbook resume ${typedRun(begun.at, cwd)} --replan`
-  return by === undefined ? applyCommand(begun, cwd) : `runbook backup create ${typedFile(begun.origin, cwd)}`
+/** Returns the command that replaces the rest of a failed run with a new plan. */
+function replanCommand(started: Begun, cwd: string): string {
+  const { by } = started.origin
+  // A run that still holds its hosts can only be replaced through `resume --replan`.
+  if (isUnsettled(started) || (by !== undefined && by.verb !== 'backup'))
+    return `runbook resume ${typedRun(started.at, cwd)} --replan`
+  return by === undefined
+    ? applyCommand(started, cwd)
+    : `runbook backup create ${typedFile(started.origin, cwd)}`
 }
 
-/** Returns the `apply` that began a run, with its flags. */
+/** Rebuilds the `apply` command that started a run, with its flags. */
 export function applyCommand({ plan, origin }: Begun, cwd: string): string {
   const { without, only } = flagsOf(plan)
   return [
@@ -102,13 +104,13 @@ export function applyCommand({ plan, origin }: Begun, cwd: string): string {
 }
 
 /**
- * Returns the function that chooses the command after a failure.
- * @param isOutdated true if the plan's inputs have changed since it was made
+ * Returns a function that suggests replanning after a failure that a resume would only repeat.
+ * @param isOutdated true if the plan's inputs have changed since planning
  */
 export function nextAfterFailure(
-  begun: Begun,
+  started: Begun,
   cwd: string,
   isOutdated = false,
 ): (run: Run) => string | undefined {
-  return run => (isOutdated || isBeyondResume(run) ? replanCommand(begun, cwd) : undefined)
+  return run => (isOutdated || isBeyondResume(run) ? replanCommand(started, cwd) : undefined)
 }

@@ -1,17 +1,14 @@
-import { dirname, resolve } from 'node:path'
-import { products } from '../../catalog/index.ts'
+import { resolve } from 'node:path'
 import { digest } from '../../plan/canonical.ts'
+import type { Facts } from '../../plan/fact.ts'
 import { preview } from '../../plan/preview.ts'
 import { quote } from '../../plan/quote.ts'
-import { asked } from '../../plan/refs.ts'
-import type { Step } from '../../plan/step.ts'
+import type { Plan, Step } from '../../plan/step.ts'
 import { observe } from '../../run/observe.ts'
 import { wayBack } from '../../run/undo.ts'
-import { openSessions } from '../../run/world.ts'
+import type { Run } from '../../run/fold.ts'
 import { planText } from '../../views/text.ts'
-import { connectWorld, factsOf } from '../reach/connect.ts'
 import { requireReachable } from '../reach/readHosts.ts'
-import { fetchSecrets, secretsIn } from '../reach/secrets.ts'
 import { requireWord } from '../terminal/consent.ts'
 import { exits, Quit } from '../terminal/exit.ts'
 import { rememberValues } from '../terminal/givenValues.ts'
@@ -21,14 +18,14 @@ import { packageVersion } from '../terminal/package.ts'
 import { releaseRun } from './lock.ts'
 import { requireEnded, requireNewestCopy, requireNotReplaced, requireSameVersion } from './mayResume.ts'
 import { isUnsettled, runOf } from './openCommands.ts'
-import { keptRun, newRun, pastOf, typedRun } from './runFolder.ts'
+import { connectToContinueRun } from './reconnect.ts'
+import { type Kept, keptRun, newRun, pastOf, typedRun } from './runFolder.ts'
 import { runLocked, scopeOf } from './runLocked.ts'
 
 /**
- * After a run that failed, whose hosts are still closed to others for a known reason: undoes what it changed, back to the point of no return. A run in doubt is never undone
- * by itself, as what it began may still be at work.
- * @returns 16 when something was undone to the end; the run's own code where nothing undoes what it did, or nothing was changed; the
- *   code of the way back where that did not get through
+ * Applies `--on-failure rollback` after a failed run, whose hosts are still locked. A run in doubt is never rolled
+ * back automatically, because its commands may still be running.
+ * @returns 16 after a complete rollback, the rollback's exit code if the rollback failed, or else the run's exit code
  */
 export async function afterFailure(
   code: number,
@@ -39,19 +36,17 @@ export async function afterFailure(
 ): Promise<number> {
   if (onFailure !== 'rollback' || code !== exits.failed) return code
   if (isUnsettled(keptRun(args.runsDir, run))) {
-    io.err(
-      `--on-failure rollback: nothing was undone, since not all that ${run} began is known to have ended\n`,
-    )
+    io.err(`--on-failure rollback: nothing was undone, because commands of run ${run} may still be running\n`)
     return code
   }
   io.err(`--on-failure rollback: undoing what ${run} changed\n`)
   try {
-    const back = await undoRun({ ...args, run, yes: true }, io)
-    if (back.undone === 0) {
+    const rollback = await undoRun({ ...args, run, yes: true }, io)
+    if (rollback.undone === 0) {
       await releaseRun(keptRun(args.runsDir, run), 'failed', io)
       return code
     }
-    return back.code === exits.ok ? exits.rolledBack : back.code
+    return rollback.code === exits.ok ? exits.rolledBack : rollback.code
   } catch (error) {
     if (!(error instanceof Quit) || error.exit !== 'refused') throw error
     await releaseRun(keptRun(args.runsDir, run), 'failed', io)
@@ -60,7 +55,9 @@ export async function afterFailure(
   }
 }
 
-/** Says why a rollback ends at this step. Only a step that the plan showed as irreversible is called a point of no return. */
+/**
+ * Explains why a rollback ends at this step. Only steps shown as irreversible in the plan are a "point of no return".
+ */
 function describeStop({ id, title, risk }: Step): string {
   return risk === 'irreversible'
     ? `point of no return: nothing undoes "${title}" (${id}), nor what came before it\n`
@@ -78,8 +75,8 @@ export interface RollbackArgs {
 }
 
 /**
- * The same, with how many steps were to be undone.
- * @throws Quit 'refused' when what the run did last has no way back
+ * Rolls a run back. Returns the exit code and the number of undo steps.
+ * @throws Quit 'refused' if the run's last change cannot be undone
  */
 export async function undoRun(
   args: RollbackArgs,
@@ -87,59 +84,37 @@ export async function undoRun(
 ): Promise<{ readonly code: number; readonly undone: number }> {
   const runsDir = resolve(io.cwd, args.runsDir)
   const kept = keptRun(runsDir, args.run)
-  const { at: old, plan: done, origin, past } = kept
+  const { at: old, plan: originalPlan, origin, past } = kept
   rememberValues(origin.playbook, origin.named, origin.set)
   requireNotReplaced(kept)
   requireSameVersion(kept, packageVersion())
   const run = runOf(kept)
-  const { plan, noReturn } = wayBack(done, run, past.events)
+  const { plan, noReturn } = wayBack(originalPlan, run, past.events)
   if (noReturn !== undefined) io.err(describeStop(noReturn))
   if (plan.steps.length === 0) {
-    if (noReturn !== undefined)
-      throw new Quit(
-        'refused',
-        `run ${old.id} can only go forward`,
-        run.outcome === 'done'
-          ? 'it is done: write into the playbook how it shall be, and apply that'
-          : `runbook resume ${typedRun(old, io.cwd)}`,
-      )
-    const say = args.output === 'json' ? io.err : io.out
-    say(`${old.id} changed nothing\n`)
+    if (noReturn !== undefined) refuseRollback(kept, run, io)
+    const print = args.output === 'json' ? io.err : io.out
+    print(`${old.id} changed nothing\n`)
     return { code: exits.ok, undone: 0 }
   }
   if (!args.yes && !io.interactive)
-    throw new Quit('usage', 'nobody is there to say yes', `runbook rollback ${typedRun(old, io.cwd)} --yes`)
-  const folder = dirname(origin.playbook)
-  const facts = factsOf(products)
-  const refs = asked(plan).filter(ref => plan.without?.hosts.includes(ref.host) !== true)
-  const probes = refs.map(ref => facts.get(ref.fact)?.probe(ref.args))
-  const secret = await fetchSecrets(secretsIn([plan.hosts, plan.steps, probes]), { env: io.env, folder })
-  const { hosts } = plan
-  const without = plan.without?.hosts ?? []
-  const world = connectWorld({ hosts, without, ssh: origin.ssh, folder, products, secret, may: 'change', io })
-  const sessions = openSessions(plan.hosts, world.connect)
+    throw new Quit(
+      'usage',
+      'a rollback needs confirmation, but this session is not interactive',
+      `runbook rollback ${typedRun(old, io.cwd)} --yes`,
+    )
+  const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
     await requireNewestCopy(kept, sessions)
     await requireEnded(kept, sessions)
-    const seen = await observe(refs, world, sessions)
-    requireReachable(seen)
-    const outlooks = preview(plan, seen.facts)
-    const report = {
-      plan,
-      digest: digest(plan),
-      facts: seen.facts,
-      level: 'live' as const,
-      outlooks,
-      findings: [],
-    }
-    const show = args.output === 'json' ? io.err : io.out
-    show(planText(report, args.output === 'json' ? io.errPaint : io.outPaint))
-    if (!args.yes) await requireWord(plan.name, `\nType ${plan.name} to undo this: `, report, io)
+    const observed = await observe(refs, world, sessions)
+    requireReachable(observed)
+    await showAndConfirm(plan, observed.facts, args, io)
     const at = newRun(runsDir, plan, { ...origin, winds: [old.id] }, world.clock.now())
     const code = await runLocked({
       plan,
       at,
-      observed: { facts: seen.facts, refs },
+      observed: { facts: observed.facts, refs },
       world,
       sessions,
       output: args.output,
@@ -149,8 +124,8 @@ export async function undoRun(
         resume: `runbook resume ${typedRun(at, io.cwd)}`,
       },
       io,
-      // All that the run held, also where nothing is to be undone.
-      scope: scopeOf(done),
+      // Lock all hosts of the original run, including those with nothing to undo.
+      scope: scopeOf(originalPlan),
       continues: [old.id],
       lockTimeout: args.lockTimeout,
       despiteFreeze: args.despiteFreeze,
@@ -158,7 +133,7 @@ export async function undoRun(
         if (pastOf(old).last === past.last) return
         throw new Quit(
           'stale',
-          `run ${old.id} went on before its hosts were ours`,
+          `run ${old.id} was resumed before this rollback could lock its hosts`,
           `nothing was undone; runbook rollback ${old.id} shows what there is to undo now`,
         )
       },
@@ -167,4 +142,27 @@ export async function undoRun(
   } finally {
     await sessions.closeAll()
   }
+}
+
+function refuseRollback({ at }: Kept, { outcome }: Run, io: Io): never {
+  throw new Quit(
+    'refused',
+    `run ${at.id} can only go forward`,
+    outcome === 'done'
+      ? 'the run is complete: edit the playbook to describe the state you want, and apply it'
+      : `runbook resume ${typedRun(at, io.cwd)}`,
+  )
+}
+
+async function showAndConfirm(
+  plan: Plan,
+  facts: Facts,
+  { output, yes }: RollbackArgs,
+  io: Io,
+): Promise<void> {
+  const outlooks = preview(plan, facts)
+  const report = { plan, digest: digest(plan), facts, level: 'live' as const, outlooks, findings: [] }
+  if (output === 'json') io.err(planText(report, io.errPaint))
+  else io.out(planText(report, io.outPaint))
+  if (!yes) await requireWord(plan.name, `\nType ${plan.name} to undo this: `, report, io)
 }

@@ -11,39 +11,39 @@ import { requireJournals } from '../terminal/platform.ts'
 import { RUNS_DIR } from '../terminal/options.ts'
 import { packageVersion } from '../terminal/package.ts'
 
-/** What a run needs beside its plan to be gone on with: where it came from, and how its hosts are reached. */
+/** Contents of run.json: how a run was started and how its hosts are reached. A resume needs this besides the plan. */
 export interface Origin {
   readonly format: 'runbook.run/1'
-  /** Absolute path of the playbook: files and secrets are relative to its folder. */
+  /** Absolute path of the playbook. Files and secrets are relative to its folder. */
   readonly playbook: string
-  /** As it was named, for what to type next. */
+  /** The playbook's path as typed on the command line, for use in suggested commands. */
   readonly named: string
   readonly ssh: SshSpec
-  /** The version of runbook that began it. Absent in runs of versions that did not note it. */
+  /** Version of runbook that started the run. Absent in runs from older versions. */
   readonly tool?: string
-  /** Runs that this one winds up: their interrupted leases are its own to take. */
+  /** Ids of the runs that this run replaces or rolls back. Their interrupted leases may be taken over. */
   readonly winds?: readonly string[]
-  /** What left the playbook was to be taken out. */
+  /** Set if the run was started with `--prune`. */
   readonly prune?: true
-  /** As it was said by `--may-fail`. */
+  /** Value of `--may-fail`. */
   readonly mayFail?: number
-  /** Values in place of the playbook's, as 'NAME=VALUE'. */
+  /** Values of `--set`, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
-  /** What its plan was made by. Absent: `apply`. */
+  /** The command that made the plan. Absent for `apply`. */
   readonly by?: Maker
-  /** Absent in rollbacks, in migrations, and in runs of versions that did not note it. */
+  /** Absent in rollbacks, migrations and runs from older versions. */
   readonly inputs?: PlanInputs
 }
 
-/** The inputs of a plan that people change after a failure. */
+/** The inputs of a plan that operators tend to change after a failure. */
 export interface PlanInputs {
-  /** Digest of the playbook with the files that it names. */
+  /** Digest of the playbook and the files that it names. */
   readonly playbook: Digest
-  /** The commit that each git branch was at. */
+  /** The commit that each git branch pointed to at planning time. */
   readonly branches: readonly { readonly ref: FactRef; readonly commit: string }[]
 }
 
-/** A command that makes plans of its own from a playbook, with what it was told. */
+/** A command other than `apply` that makes a plan, with its arguments. */
 export type Maker =
   | { readonly verb: 'reset' | 'collect' }
   | { readonly verb: 'recover'; readonly recipe: string }
@@ -55,7 +55,7 @@ export type Maker =
       readonly except?: string
     }
 
-/** What to type when a run is done. */
+/** Returns the command to suggest after a successful run. */
 export function nextAfter({ by, named }: Pick<Origin, 'by' | 'named'>): string {
   switch (by?.verb) {
     case 'reset':
@@ -67,14 +67,14 @@ export function nextAfter({ by, named }: Pick<Origin, 'by' | 'named'>): string {
   }
 }
 
-/** One run's folder: plan.json, run.json, journal.jsonl. Nothing in it is secret. */
+/** Folder of one run, with plan.json, run.json and journal.jsonl. The folder contains no secrets. */
 export interface RunFolder {
   readonly id: string
   readonly folder: string
   readonly journal: string
 }
 
-/** A run read back. */
+/** A run that was loaded from its folder. */
 export interface Kept {
   readonly at: RunFolder
   readonly plan: Plan
@@ -82,13 +82,16 @@ export interface Kept {
   readonly past: Past
 }
 
-/** A run as it is named in a command that is typed in `cwd`: with its folder, unless that is the usual one. */
+/** Formats a run as a command-line argument, adding `--runs-dir` unless the run is in the default folder. */
 export function typedRun({ id, folder }: RunFolder, cwd: string): string {
   const runsDir = dirname(folder)
   return runsDir === resolve(cwd, RUNS_DIR) ? id : `${id} --runs-dir ${quote(runsDir)}`
 }
 
-/** A folder for a new run, with what a resume needs. @throws Quit when it cannot be written: nothing is left of it */
+/**
+ * Creates the folder of a new run, with its plan and origin.
+ * @throws Quit if writing fails; the folder is removed then
+ */
 export function newRun(
   runsDir: string,
   plan: Plan,
@@ -96,14 +99,14 @@ export function newRun(
   nowMs: number,
   inputs?: PlanInputs,
 ): RunFolder {
-  let place: RunFolder | undefined
+  let runFolder: RunFolder | undefined
   try {
-    place = at(runsDir, freshFolder(runsDir, plan.name, nowMs))
-    write(join(place.folder, 'plan.json'), plan)
-    write(join(place.folder, 'run.json'), { ...origin, tool: packageVersion(), inputs })
-    return place
+    runFolder = at(runsDir, freshFolder(runsDir, plan.name, nowMs))
+    write(join(runFolder.folder, 'plan.json'), plan)
+    write(join(runFolder.folder, 'run.json'), { ...origin, tool: packageVersion(), inputs })
+    return runFolder
   } catch (error) {
-    if (place !== undefined) discardRun(place)
+    if (runFolder !== undefined) discardRun(runFolder)
     throw unkept(runsDir, error)
   }
 }
@@ -111,51 +114,51 @@ export function newRun(
 function unkept(runsDir: string, error: unknown): Quit {
   return new Quit(
     'usage',
-    `no run can be kept in ${runsDir}: ${(error as Error).message}`,
-    'nothing was changed; make room there, or name another folder with --runs-dir',
+    `cannot save the run in ${runsDir}: ${(error as Error).message}`,
+    'nothing was changed; free some disk space or fix the permissions, or choose another folder with --runs-dir',
   )
 }
 
-/** The files of a run that are copied to hosts beside its journal. */
+/** Reads the files that are replicated to hosts along with the journal. */
 export function filesOf({ folder }: RunFolder): { readonly plan: string; readonly run: string } {
   const file = (name: string): string => readFileSync(join(folder, name), 'utf8')
   return { plan: file('plan.json'), run: file('run.json') }
 }
 
-/** Takes the folder of a run away that never began. */
+/** Deletes the folder of a run that never started. */
 export function discardRun({ folder, journal }: RunFolder): void {
   if (!existsSync(journal)) rmSync(folder, { recursive: true, force: true })
 }
 
 /**
- * Puts a run here that was fetched from elsewhere. A run that is here already is kept when it got further.
- * @throws Quit when the two are not the same run, or it cannot be written
+ * Stores a run that was fetched from a host. A longer local journal of the same run is kept.
+ * @throws Quit if the two journals diverge, or if writing fails
  */
 export function adoptRun(
   runsDir: string,
   id: string,
   files: { readonly plan: Plan; readonly origin: Origin; readonly journal: Uint8Array },
 ): void {
-  const place = at(runsDir, id)
+  const runFolder = at(runsDir, id)
   const journal = Buffer.from(files.journal)
-  const isNew = !existsSync(place.journal)
-  const here = isNew ? Buffer.alloc(0) : readFileSync(place.journal)
-  const shorter = Math.min(here.length, journal.length)
-  if (!here.subarray(0, shorter).equals(journal.subarray(0, shorter)))
+  const isNew = !existsSync(runFolder.journal)
+  const localJournal = isNew ? Buffer.alloc(0) : readFileSync(runFolder.journal)
+  const shorter = Math.min(localJournal.length, journal.length)
+  if (!localJournal.subarray(0, shorter).equals(journal.subarray(0, shorter)))
     throw new Quit(
       'usage',
-      `run ${id} is here already and went another way than its copy`,
-      `runbook resume ${id} goes on with the one here; or name another --runs-dir`,
+      `run ${id} exists on this machine too, and its journal differs from the host's copy`,
+      `runbook resume ${id} continues the local run; to use the host's copy, choose another --runs-dir`,
     )
   try {
-    mkdirSync(place.folder, { recursive: true, mode: 0o700 })
-    // First of all: a run without a journal would count as one that never began.
-    if (isNew || journal.length > here.length) put(place.journal, journal)
+    mkdirSync(runFolder.folder, { recursive: true, mode: 0o700 })
+    // Write the journal first, because a run without a journal counts as never started.
+    if (isNew || journal.length > localJournal.length) put(runFolder.journal, journal)
     for (const [name, content] of [
       ['plan.json', files.plan],
       ['run.json', files.origin],
     ] as const) {
-      const path = join(place.folder, name)
+      const path = join(runFolder.folder, name)
       if (isNew || !existsSync(path)) write(path, content)
     }
   } catch (error) {
@@ -163,7 +166,10 @@ export function adoptRun(
   }
 }
 
-/** All runs here, the newest last. @throws Quit when the folder cannot be read: another user's, where runbook was once begun by sudo */
+/**
+ * Lists the ids of all started runs, oldest first.
+ * @throws Quit if the folder is unreadable, for example after runbook was run with sudo
+ */
 export function runIds(runsDir: string): readonly string[] {
   if (!existsSync(runsDir)) return []
   try {
@@ -174,14 +180,15 @@ export function runIds(runsDir: string): readonly string[] {
     throw new Quit(
       'usage',
       `the runs in ${runsDir} cannot be read: ${(error as Error).message}`,
-      'be the user who began them, or name another folder with --runs-dir',
+      'run this as the user who started those runs, or choose another folder with --runs-dir',
     )
   }
 }
 
 /**
- * The run of that id, else the newest one. One that was killed before its first record has no past, and may hold hosts all the same.
- * @throws Quit when there is none, its files cannot be read, or none was named and it could be that of another playbook
+ * Loads the run with this id, or the newest run. A run that was killed before its first record has no events, but may
+ * still hold locks.
+ * @throws Quit if the run is missing or unreadable, or if no id was given and the choice is ambiguous
  */
 export function keptRun(runsDir: string, id: string | undefined): Kept {
   const chosen = id ?? newest(runsDir)
@@ -189,59 +196,59 @@ export function keptRun(runsDir: string, id: string | undefined): Kept {
     throw new Quit(
       'usage',
       `there is no run in ${runsDir}`,
-      'runs are kept in the folder where apply was typed: go there, or name them with --runs-dir',
+      'runs are stored under the directory where apply was started: change to that directory, or pass --runs-dir',
     )
-  const place = at(runsDir, chosen)
-  if (!existsSync(place.journal) && !existsSync(join(place.folder, 'plan.json'))) {
-    const newest = runIds(runsDir).slice(-5).reverse().join(', ')
+  const runFolder = at(runsDir, chosen)
+  if (!existsSync(runFolder.journal) && !existsSync(join(runFolder.folder, 'plan.json'))) {
+    const recentIds = runIds(runsDir).slice(-5).reverse().join(', ')
     throw new Quit(
       'usage',
       `there is no run '${chosen}' in ${runsDir}`,
-      newest === '' ? undefined : `runs, the newest first: ${newest}`,
+      recentIds === '' ? undefined : `runs, the newest first: ${recentIds}`,
     )
   }
-  const plan = read(join(place.folder, 'plan.json'), 'runbook.plan/1') as Plan
-  const origin = read(join(place.folder, 'run.json'), 'runbook.run/1') as Origin
-  const past = existsSync(place.journal) ? pastOf(place) : { events: [], bytes: 0, last: '' }
-  const begun = past.events[0]
-  if (begun?.kind === 'run-started' && begun.plan !== digest(plan))
+  const plan = read(join(runFolder.folder, 'plan.json'), 'runbook.plan/1') as Plan
+  const origin = read(join(runFolder.folder, 'run.json'), 'runbook.run/1') as Origin
+  const past = existsSync(runFolder.journal) ? pastOf(runFolder) : { events: [], bytes: 0, last: '' }
+  const firstEvent = past.events[0]
+  if (firstEvent?.kind === 'run-started' && firstEvent.plan !== digest(plan))
     throw new Quit(
       'refused',
-      `${join(place.folder, 'plan.json')} was changed after run ${chosen} began: its digest is not the journal's`,
-      'put it back, or fetch the run from a host: runbook resume --from-host HOST FILE --runs-dir elsewhere',
+      `${join(runFolder.folder, 'plan.json')} was changed after run ${chosen} began: its digest does not match the journal`,
+      'restore the original file, or fetch the run from a host: runbook resume --from-host HOST FILE --runs-dir elsewhere',
     )
-  return { at: place, plan, origin, past }
+  return { at: runFolder, plan, origin, past }
 }
 
-/** So many runs back one that is not over may be meant. */
+/** Number of recent runs that are searched for unfinished ones. */
 const MEANT = 50
 
-/** The newest run, also one that was killed before its first record. @throws Quit when runs of other playbooks are not over either */
+/** Returns the id of the newest run, even if it has no journal. @throws Quit if other playbooks have unfinished runs */
 function newest(runsDir: string): string | undefined {
-  const began = new Set(runIds(runsDir))
+  const startedIds = new Set(runIds(runsDir))
   const all = existsSync(runsDir) ? readdirSync(runsDir).sort() : []
-  const ids = all.filter(id => began.has(id) || existsSync(join(runsDir, id, 'run.json')))
-  const last = new Map<string, string>()
+  const ids = all.filter(id => startedIds.has(id) || existsSync(join(runsDir, id, 'run.json')))
+  const latestByPlaybook = new Map<string, string>()
   for (const id of ids.slice(-MEANT)) {
     try {
       const { playbook } = parsed(join(runsDir, id, 'run.json')) as Partial<Origin>
-      if (playbook !== undefined) last.set(playbook, id)
+      if (playbook !== undefined) latestByPlaybook.set(playbook, id)
     } catch {
-      // Damage to another run's folder is for whoever needs that one.
+      // Ignore damage in the folder of an unrelated run.
     }
   }
   const chosen = ids.at(-1)
-  const others = [...last].filter(([, id]) => id !== chosen && !isOver(at(runsDir, id)))
+  const others = [...latestByPlaybook].filter(([, id]) => id !== chosen && !isOver(at(runsDir, id)))
   if (chosen === undefined || others.length === 0) return chosen
   const named = others.map(([playbook, id]) => `${id} (${basename(playbook)})`).reverse()
   throw new Quit(
     'usage',
-    `which run is meant? ${chosen} is the newest, and of other playbooks not over: ${named.join(', ')}`,
-    'nothing was done; name the one that is meant; `runbook abandon RUN` gives one up',
+    `which run is meant? ${chosen} is the newest, but other playbooks have unfinished runs: ${named.join(', ')}`,
+    'nothing was done; pass the id of the run; `runbook abandon RUN` discards a run that you no longer need',
   )
 }
 
-/** Done, or given up by a person. */
+/** True if the run completed, was abandoned, or has no readable journal. */
 function isOver({ folder, journal }: RunFolder): boolean {
   if (existsSync(join(folder, GIVEN_UP))) return true
   try {
@@ -252,19 +259,19 @@ function isOver({ folder, journal }: RunFolder): boolean {
   }
 }
 
-/** Beside the journal of a run that a person gave up. */
+/** Name of the marker file in the folder of an abandoned run. */
 const GIVEN_UP = 'given-up'
 
-/** Notes that nobody is going to ask for it any more without naming it. */
+/** Marks a run as abandoned, so that it no longer makes the choice of the default run ambiguous. */
 export function giveUp({ folder }: RunFolder): void {
   try {
     writeFileSync(join(folder, GIVEN_UP), '', { mode: 0o600 })
   } catch {
-    // It was another user's: then it is asked which run is meant.
+    // The folder may belong to another user. Without the marker, the operator just has to name the run.
   }
 }
 
-/** What a run's journal says by now. @throws Quit when it is damaged or was changed after it was written */
+/** Reads a run's journal. @throws Quit if the journal is damaged or was modified */
 export function pastOf({ id, journal }: RunFolder): Past {
   try {
     return readJournal(journal)
@@ -286,18 +293,18 @@ function write(path: string, content: object): void {
   put(path, `${JSON.stringify(content, null, 1)}\n`)
 }
 
-/** Whole or not at all, whenever we are killed. */
+/** Writes a file atomically, through a temporary file and a rename. */
 function put(path: string, content: string | Uint8Array): void {
-  const part = `${path}.part`
-  writeFileSync(part, content, { mode: 0o600, flush: true })
-  renameSync(part, path)
+  const temporaryPath = `${path}.part`
+  writeFileSync(temporaryPath, content, { mode: 0o600, flush: true })
+  renameSync(temporaryPath, path)
 }
 
 export function parsed(path: string): { readonly format?: unknown } {
   try {
     const content = JSON.parse(readFileSync(path, 'utf8')) as unknown
     if (typeof content === 'object' && content !== null) return content
-    throw new Error('it is no object')
+    throw new Error('it is not a JSON object')
   } catch (error) {
     const help = 'fetch the run from a host: runbook resume --from-host HOST FILE --runs-dir elsewhere'
     throw new Quit('refused', `${path} cannot be read: ${(error as Error).message}`, help)
@@ -309,33 +316,32 @@ function read(path: string, format: string): unknown {
   if (content.format !== format)
     throw new Quit(
       'usage',
-      `${path} is not ${format} but ${String(content.format)}`,
+      `${path} has the format ${String(content.format)}, but this version reads ${format}`,
       'use the version of runbook that wrote it',
     )
   return content
 }
 
 /**
- * Makes a folder for one run or drill, for the owner only.
- * @returns its name, which is the id: '20260102-150405-dtr-ha-1c07e'. Ids of one folder sort by time, and have a number for those of one
- * second; after a clock was set back they go on from the newest. The rest is random: hosts know effects by this id, and another machine may
- * start the same in the same second.
+ * Creates a private folder for a run or drill and returns its name, which is the id ('20260102-150405-dtr-ha-1c07e').
+ * Ids sort by time, even after the clock was set back. The suffix is a counter plus random digits, because hosts
+ * identify jobs by this id and two machines may start in the same second.
  */
-export function freshFolder(within: string, what: string, nowMs: number): string {
+export function freshFolder(parentFolder: string, label: string, nowMs: number): string {
   requireJournals()
-  mkdirSync(within, { recursive: true, mode: 0o700 })
-  const newestMs = Math.max(...readdirSync(within).map(timeOf))
+  mkdirSync(parentFolder, { recursive: true, mode: 0o700 })
+  const newestMs = Math.max(...readdirSync(parentFolder).map(timeOf))
   const stamp = new Date(newestMs >= nowMs + 1000 ? newestMs + 1000 : nowMs)
     .toISOString()
     .slice(0, 19)
     .replaceAll(/[-:]/g, '')
     .replace('T', '-')
-  const name = `${stamp}-${what.replaceAll(/[^A-Za-z0-9._-]/g, '-')}-`
+  const name = `${stamp}-${label.replaceAll(/[^A-Za-z0-9._-]/g, '-')}-`
   for (;;) {
-    const number = readdirSync(within).filter(other => other.startsWith(name)).length + 1
+    const number = readdirSync(parentFolder).filter(other => other.startsWith(name)).length + 1
     const id = `${name}${number}${randomBytes(2).toString('hex')}`
     try {
-      mkdirSync(join(within, id), { mode: 0o700 })
+      mkdirSync(join(parentFolder, id), { mode: 0o700 })
       return id
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
@@ -343,7 +349,7 @@ export function freshFolder(within: string, what: string, nowMs: number): string
   }
 }
 
-/** When a run or drill of that id began; long ago for other names. */
+/** Returns the start time encoded in a run id, or 0 for any other name. */
 function timeOf(id: string): number {
   const [, year, month, day, hour, minute, second] = /^(\d{4})(\d\d)(\d\d)-(\d\d)(\d\d)(\d\d)-/.exec(id) ?? []
   return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`) || 0

@@ -11,7 +11,8 @@ import { asked } from '../../plan/refs.ts'
 import type { FactRef, HostName, Plan, Step } from '../../plan/step.ts'
 import { namedHosts } from '../../plan/namedHosts.ts'
 import { goWithout } from '../../plan/without.ts'
-import { createReplica, replicaHosts } from '../../run/replicate.ts'
+import type { Past } from '../../run/journal.ts'
+import { createReplica, type JournalReplica, replicaHosts } from '../../run/replicate.ts'
 import { type Ended, fenced } from '../../run/lease.ts'
 import { observe } from '../../run/observe.ts'
 import { counts, type PlanReport } from '../../views/text.ts'
@@ -40,63 +41,55 @@ import {
 import { type JournaledRun, runJournaled } from './runJournaled.ts'
 
 export interface LockedRun extends Omit<JournaledRun, 'guard'> {
-  /** Hosts to hold: all of the plan but those left out. */
+  /** Hosts to lock: all hosts of the plan except the excluded ones. */
   readonly scope: readonly HostName[]
-  /** Runs that this one winds up. */
+  /** Ids of the runs that this run replaces or rolls back. */
   readonly continues?: readonly string[]
-  /** '10m': how long to wait for hosts that somebody else holds. */
+  /** How long to wait for hosts that another run holds, such as '10m'. */
   readonly lockTimeout: string | undefined
-  /** Why it runs although the hosts are frozen. */
+  /** The operator's reason for running although the hosts are frozen. */
   readonly despiteFreeze?: string | undefined
-  /** 'rollback': when it fails the hosts stay closed to others, for the way back that follows. */
+  /** With 'rollback', the hosts stay locked after a failure, for the rollback that follows. */
   readonly onFailure?: OnFailure
-  /** Called with what is seen once the hosts are ours. @throws Quit when the plan is not for that any more */
+  /** Called with the facts that were read under the lock. @throws Quit if the plan no longer matches them */
   readonly requireStillFits?: (facts: Facts) => void
 }
 
-/** All hosts that a plan has to do with, but those that it goes on without. */
+/** Lists the hosts that a plan uses, minus the excluded ones. */
 export function scopeOf(plan: Plan): readonly HostName[] {
   return namedHosts(plan).filter(host => plan.without?.hosts.includes(host) !== true)
 }
 
-/** Beside the copies of a run on hosts: the id of the run that wound it up. */
+/** Marker file next to a run's copies on the hosts. Contains the id of the run that replaced it or rolled it back. */
 export const WOUND = 'wound.kept'
 
-/** How long the end of a run waits for the copies to be whole. */
+/** Maximum wait for replication at the end of a run. */
 const SETTLE_MS = 5_000
 
 const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms).unref())
 
-/** What was seen for so long serves on, where nobody else has held a host since. */
+/** Facts up to this age may be reused after locking, if no other controller has held a host in between. */
 const SERVES_MS = 20_000
 
-/** Holds all hosts, looks again, runs the plan, gives the hosts back. @returns the exit code @throws Quit when somebody else has one */
+/**
+ * Locks the hosts, reads them again, runs the plan and releases the hosts. Returns the exit code.
+ * @throws Quit if another controller holds one of the hosts
+ */
 export async function runLocked(job: LockedRun): Promise<number> {
-  const { plan, sessions, io, scope, at } = job
+  const { plan, sessions, io, at } = job
   const held = await namingSlowHosts(sessions, io.err, watched => lockScope({ ...job, sessions: watched }))
   let code: number = exits.bug
-  let copied: Promise<unknown> = Promise.resolve()
+  let replicated: Promise<unknown> = Promise.resolve()
   let ended: Ended | undefined
   try {
-    // Somebody may have gone on with it before the hosts were ours.
+    // Read the journal again, because another process may have resumed the run before the lock was taken.
     const past = job.past && pastOf(at)
-    if (job.assume && past) {
-      requireInDoubt({ at, plan, past }, job.assume.step)
-      await requireEnded({ at, plan, past }, sessions, job.assume.step)
-    }
-    // Until the hosts were ours they may have gone on with what was sent to them.
-    const [old] = past === undefined ? (job.continues ?? []) : []
-    if (old !== undefined) await requireEnded(keptRun(dirname(at.folder), old), sessions)
+    await requireEarlierCommandsEnded(job, past)
     const refs = [...job.observed.refs, ...asked(plan)]
     const facts = await namingSlowHosts(sessions, io.err, watched =>
       readAgain(refs, held, { ...job, sessions: watched }),
     )
-    const copying = replicaHosts(scope.flatMap(name => plan.hosts[name] ?? []))
-    const keeper = createReplica(at.id, copying, sessions, sleep, past === undefined)
-    const files = filesOf(at)
-    keeper.append('plan.kept', files.plan)
-    keeper.append('run.kept', files.run)
-    if (past) keeper.append('journal.kept', readFileSync(at.journal).subarray(0, past.bytes))
+    const replica = startReplication(job, past)
     code = await runJournaled({
       ...job,
       ...(past && { past }),
@@ -105,61 +98,91 @@ export async function runLocked(job: LockedRun): Promise<number> {
       continued: held.lease.continued,
       guard: {
         beat: () => held.lease.beat(),
-        keep: (record, leaves) => {
-          keeper.append('journal.kept', record, leaves)
-        },
+        keep: (record, isIntent) => replica.append('journal.kept', record, isIntent),
       },
     })
-    // Another machine may have a copy of what this run has wound up.
-    const marks = (job.continues ?? []).map(old => createReplica(old, scope, sessions, sleep))
-    for (const mark of marks) mark.append(WOUND, `${at.id}\n`)
-    copied = Promise.all([keeper, ...marks].map(one => one.settle(SETTLE_MS)))
+    replicated = Promise.all([replica, ...markReplacedRuns(job)].map(copy => copy.settle(SETTLE_MS)))
   } catch (error) {
     if (error instanceof Quit) code = exits[error.exit]
     throw error
   } finally {
-    ;[ended] = await Promise.all([releaseHosts(held, code, job), copied])
+    ;[ended] = await Promise.all([releaseHosts(held, code, job), replicated])
     discardUnlessHeld(at, ended.untold, io)
   }
-  const [lost] = ended.lost
-  if (lost === undefined) return code
+  const [lostHost] = ended.lost
+  if (lostHost === undefined) return code
   io.err(
-    `${lost} was taken over by somebody else while this run was on; runbook lock status FILE shows by whom\n`,
+    `${lostHost} was taken over by somebody else during this run; runbook lock status FILE shows by whom\n`,
   )
   return exits.locked
 }
 
+/** Repeats the check for running commands under the lock, because hosts work through a batch on their own. */
+async function requireEarlierCommandsEnded(job: LockedRun, past: Past | undefined): Promise<void> {
+  const { at, plan, assume, sessions } = job
+  if (assume && past) {
+    requireInDoubt({ at, plan, past }, assume.step)
+    await requireEnded({ at, plan, past }, sessions, assume.step)
+  }
+  const [replacedId] = past === undefined ? (job.continues ?? []) : []
+  if (replacedId !== undefined) await requireEnded(keptRun(dirname(at.folder), replacedId), sessions)
+}
+
+function startReplication({ at, plan, scope, sessions }: LockedRun, past: Past | undefined): JournalReplica {
+  const hosts = replicaHosts(scope.flatMap(name => plan.hosts[name] ?? []))
+  const replica = createReplica(at.id, hosts, sessions, sleep, past === undefined)
+  const files = filesOf(at)
+  replica.append('plan.kept', files.plan)
+  replica.append('run.kept', files.run)
+  if (past) replica.append('journal.kept', readFileSync(at.journal).subarray(0, past.bytes))
+  return replica
+}
+
+/** Marks the replaced runs on the hosts, so that another machine cannot resume its own copy of them. */
+function markReplacedRuns({ at, continues = [], scope, sessions }: LockedRun): readonly JournalReplica[] {
+  return continues.map(replacedId => {
+    const replica = createReplica(replacedId, scope, sessions, sleep)
+    replica.append(WOUND, `${at.id}\n`)
+    return replica
+  })
+}
+
 /**
- * What is there now that the hosts are ours: somebody may have been at work between our look and our lease. What was seen a moment ago is
- * not asked again when the hosts say that nobody was.
+ * Reads the facts under the lock, because the hosts may have changed since planning. Recent facts are reused if no
+ * other controller has held the hosts and the facts cannot change on their own.
  */
 async function readAgain(
   refs: readonly FactRef[],
   { untouched }: LockedHosts,
-  { observed, world, sessions, scope, requireStillFits: insist }: LockedRun,
+  { observed, world, sessions, scope, requireStillFits }: LockedRun,
 ): Promise<Facts> {
   const { before } = observed
-  const isLate = before === undefined || world.clock.now() - before.atMs >= SERVES_MS
-  const serves = !isLate && untouched && isStill(observed.refs, observed.facts, world.facts)
-  const known = new Set(serves ? observed.refs.map(factKey) : [])
-  const seen = await observe(
-    refs.filter(ref => !known.has(factKey(ref))),
+  const isTooOld = before === undefined || world.clock.now() - before.atMs >= SERVES_MS
+  const canReuse = !isTooOld && untouched && isStill(observed.refs, observed.facts, world.facts)
+  const reusedKeys = new Set(canReuse ? observed.refs.map(factKey) : [])
+  const current = await observe(
+    refs.filter(ref => !reusedKeys.has(factKey(ref))),
     world,
     sessions,
   )
-  requireReachable({ unreachable: new Map([...seen.unreachable].filter(([host]) => scope.includes(host))) })
-  const facts = serves ? new Map([...observed.facts, ...seen.facts]) : seen.facts
-  if (!serves) insist?.(facts)
+  requireReachable({
+    unreachable: new Map([...current.unreachable].filter(([host]) => scope.includes(host))),
+  })
+  const facts = canReuse ? new Map([...observed.facts, ...current.facts]) : current.facts
+  if (!canReuse) requireStillFits?.(facts)
   return facts
 }
 
-/** A run that never began leaves nothing here, unless hosts may count as held by it: then somebody has to be able to give it up. */
+/**
+ * Deletes the folder of a run that never started, unless hosts may still be locked: `runbook abandon` needs the
+ * folder.
+ */
 function discardUnlessHeld(at: RunFolder, hosts: readonly HostName[], io: Io): void {
   if (existsSync(at.journal)) return
   if (hosts.length === 0) discardRun(at)
   else
     io.err(
-      `run ${at.id} never began, but ${hosts.join(', ')} may count as held by it: runbook abandon ${typedRun(at, io.cwd)} ends that\n`,
+      `run ${at.id} never began, but ${hosts.join(', ')} may still be locked by it: runbook abandon ${typedRun(at, io.cwd)} releases the lock\n`,
     )
 }
 
@@ -190,35 +213,40 @@ async function lockScope({
     })
   } catch (error) {
     discardUnlessHeld(at, unsure, io)
-    // It may have gone since it was last asked.
+    // Report a host that became unreachable after planning like any other unreachable host.
     if (error instanceof Unreachable) requireReachable({ unreachable: new Map([[error.host, error]]) })
     throw error
   }
 }
 
 /**
- * A run that is not settled keeps others off: what it began may still be at work, also where the run was cut short since nothing could be
- * written any more. So does one that is to be undone now.
+ * Releases the hosts. They stay blocked for other runs if commands may still be running, if a rollback follows, or if
+ * this run failed to replace an unresolved run.
  */
 async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Promise<Ended> {
   const { io, onFailure } = job
-  const goesOn =
+  const staysBlocked =
     (code === exits.failed && onFailure === 'rollback') || (code !== exits.ok && isUnsettled(job))
   const result = Object.entries(exits).find(([, number]) => number === code)?.[0] ?? String(code)
-  const old = notWoundUp(job)
-  const ended = await unlockHosts(held, goesOn || old !== undefined ? 'left' : 'released', result, io)
-  if (old === undefined || ended.lost.length > 0) return ended
-  const again = { run: old.at.id, continues: [job.at.id], lockTimeoutSeconds: 0, io }
-  // One that cannot be reached keeps the others from nothing.
+  const unreplaced = notWoundUp(job)
+  const ended = await unlockHosts(
+    held,
+    staysBlocked || unreplaced !== undefined ? 'left' : 'released',
+    result,
+    io,
+  )
+  if (unreplaced === undefined || ended.lost.length > 0) return ended
+  const lockOptions = { run: unreplaced.at.id, continues: [job.at.id], lockTimeoutSeconds: 0, io }
+  // Hand each host back separately, so that an unreachable host does not affect the others.
   await Promise.allSettled(
     job.scope.map(async host =>
-      unlockHosts(await lockHosts([host], old.plan, job.sessions, again), 'left', result, io),
+      unlockHosts(await lockHosts([host], unreplaced.plan, job.sessions, lockOptions), 'left', result, io),
     ),
   )
   return ended
 }
 
-/** The run in whose place this one should have come, where it did not come to that and the old one still has to keep others off. */
+/** Returns the unresolved run that this run should have replaced, if this run never started. */
 function notWoundUp({ at, continues }: LockedRun): Kept | undefined {
   const [id] = continues ?? []
   if (id === undefined || existsSync(at.journal)) return undefined
@@ -226,22 +254,22 @@ function notWoundUp({ at, continues }: LockedRun): Kept | undefined {
   return isUnsettled(old) ? old : undefined
 }
 
-/** A step without what came true by itself while we looked: whether it is needed is asked again just before it anyway. */
+/** Removes `mayFollow`, which varies with timing and is checked again just before the step runs. */
 function withoutMayFollow(step: Step): Omit<Step, 'mayFollow'> {
   const { mayFollow: _, ...rest } = step
   return rest
 }
 
-/** Steps that were told to hold and would run now: nobody has agreed to them. */
+/** Finds steps that the approved plan showed as already done, but that would run now. */
 function unplanned(plan: Plan, facts: Facts, outlooks: PlanReport['outlooks']): readonly Step[] {
-  const held = new Set(outlooks.flatMap(({ step, will }) => (will === 'hold' ? [step] : [])))
-  const run = new Set(preview(plan, facts).flatMap(({ step, will }) => (will === 'run' ? [step] : [])))
-  return plan.steps.filter(({ id }) => held.has(id) && run.has(id))
+  const doneInPlan = new Set(outlooks.flatMap(({ step, will }) => (will === 'hold' ? [step] : [])))
+  const runsNow = new Set(preview(plan, facts).flatMap(({ step, will }) => (will === 'run' ? [step] : [])))
+  return plan.steps.filter(({ id }) => doneInPlan.has(id) && runsNow.has(id))
 }
 
 /**
- * A new plan under the lease on all its hosts. Where nothing is to be changed nobody's leave is needed, and each host is asked
- * once.
+ * Runs a new plan under the lock, after verifying that the hosts still match the plan. A plan that changes nothing
+ * runs without a lock.
  */
 export async function lockAndRun(
   { topology, digest: playbook }: Pick<ValidPlaybook, 'topology' | 'digest'>,
@@ -257,13 +285,13 @@ export async function lockAndRun(
     readonly despiteFreeze?: string
     readonly continues?: readonly string[]
     readonly onFailure?: OnFailure
-    /** What the plan was made of, where that is not all products. */
+    /** Products that the plan was compiled from. Defaults to all products. */
     readonly of?: readonly Product[]
   },
   job: JournaledRun,
 ): Promise<number> {
   const { run, depend } = counts(outlooks)
-  // A run to be wound up may still hold hosts.
+  // Lock even for an empty plan if a run is being replaced, because that run may still hold hosts.
   if (run + depend === 0 && continues === undefined) return runJournaled(job)
   return runLocked({
     ...job,
@@ -273,20 +301,23 @@ export async function lockAndRun(
     lockTimeout,
     despiteFreeze,
     requireStillFits(facts) {
-      const whole = compile(topology, playbook, of, facts)
-      const now = goWithout(whole, plan.without?.hosts ?? [], facts).plan
-      const isSame = digest(now.steps.map(withoutMayFollow)) === digest(plan.steps.map(withoutMayFollow))
-      const more = isSame ? unplanned(now, facts, outlooks) : []
-      if (isSame && more.length === 0) return
+      const recompiled = compile(topology, playbook, of, facts)
+      const currentPlan = goWithout(recompiled, plan.without?.hosts ?? [], facts).plan
+      const isSame =
+        digest(currentPlan.steps.map(withoutMayFollow)) === digest(plan.steps.map(withoutMayFollow))
+      const unapproved = isSame ? unplanned(currentPlan, facts, outlooks) : []
+      if (isSame && unapproved.length === 0) return
       const before = stableFacts(of, job.observed.facts)
-      // Other questions were not asked before.
+      // Compare only the facts that were read both times.
       const after = new Map([...facts].filter(([key]) => before.has(key)))
       throw new Quit(
         'stale',
         [
           'the cluster was changed between the plan and the lock on its hosts',
           ...movedLines(before, after),
-          ...more.map(({ title }) => `  it would now do what the plan said was done: ${title}`),
+          ...unapproved.map(
+            ({ title }) => `  the plan showed this step as done, but it would run now: ${title}`,
+          ),
         ].join('\n'),
         'nothing was changed by this run; run the same command again to see the new plan',
       )

@@ -2,17 +2,23 @@ import { type Fact, factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef, Json } from '../../plan/step.ts'
 
 /**
- * Whether only somebody at work can change what was seen. A host does not change by itself. A cluster does, as after the start of one of its hosts;
- * but where all answers say that there is none, there is nothing that could.
+ * True if the facts cannot change on their own. Host facts are stable. Cluster facts change (for example while a
+ * member restarts), unless they all show that no cluster exists.
  */
-export function isStill(refs: readonly FactRef[], facts: Facts, known: ReadonlyMap<string, Fact>): boolean {
-  return refs.every(ref => known.get(ref.fact)?.scope === 'host' || saysNothing(facts.get(factKey(ref))))
+export function isStill(
+  refs: readonly FactRef[],
+  facts: Facts,
+  definitions: ReadonlyMap<string, Fact>,
+): boolean {
+  return refs.every(
+    ref => definitions.get(ref.fact)?.scope === 'host' || saysNothing(facts.get(factKey(ref))),
+  )
 }
 
-/** Words for what is not there: a swarm that a host is not in, a mark that nobody left. */
+/** Fact values that mean "absent", such as the swarm state of a host that is in no swarm. */
 const NOTHING: readonly unknown[] = [null, false, 0, '', 'inactive', 'none']
 
-function saysNothing(answer: Json | undefined): boolean {
-  if (typeof answer === 'object' && answer !== null) return Object.values(answer).every(saysNothing)
-  return NOTHING.includes(answer)
+function saysNothing(value: Json | undefined): boolean {
+  if (typeof value === 'object' && value !== null) return Object.values(value).every(saysNothing)
+  return NOTHING.includes(value)
 }

@@ -1,6 +1,6 @@
 import type { Outcome } from '../../run/event.ts'
 
-/** The only place that knows exit codes. They are part of what scripts rely on: never changed, only added to. */
+/** All exit codes. Scripts rely on them, so codes may be added but never changed. */
 export const exits = {
   ok: 0,
   bug: 1,
@@ -21,30 +21,32 @@ export const exits = {
   terminated: 143,
 } as const
 
-/** What each says, and what to do about it: for the reference. */
+/** Description of each exit code, for the reference documentation. */
 export const exitMeanings: { readonly [name in ExitName]: string } = {
-  ok: 'All is as it should be.',
-  bug: 'A bug of ours. `--debug` adds a stack trace; please report it.',
+  ok: 'Success.',
+  bug: 'A bug in runbook. `--debug` adds a stack trace; please report it.',
   changes: '`--detailed-exitcode`: something would change, or two plans differ.',
   invalid: 'The playbook is wrong. Each message names the line, the reason and the fix.',
-  unreachable: 'A host cannot be reached, its key is not the known one, or it does not let us in.',
-  refused: 'A safety rule says no. The message has its code: `runbook explain CODE`.',
-  stale: 'The cluster is not what the plan was made for. Plan again and look.',
-  locked: 'Somebody else holds a host, or it is frozen: `runbook lock status FILE` tells who.',
-  failed: 'A step failed; the run stopped cleanly. `runbook resume` goes on.',
+  unreachable: 'A host cannot be reached, its host key is not the known one, or the login failed.',
+  refused: 'A safety rule refused the plan. The message contains its code: `runbook explain CODE`.',
+  stale: 'The cluster has changed since the plan was made. Make a new plan and review it.',
+  locked: 'A host is locked by another run, or frozen. `runbook lock status FILE` shows by whom.',
+  failed: 'A step failed; the run stopped cleanly. `runbook resume` continues it.',
   rolledBack: 'A step failed, and what the run had changed was undone (`--on-failure rollback`).',
-  inDoubt: 'Nobody can say how a step ended. Look, then `runbook resume RUN STEP --assume done|not-done`.',
-  unsteady: '`status`: not as it should be, degraded or not there; no majority is lost.',
-  unanswered: 'A secret, an answer or a consent is missing, and nobody is there to ask.',
+  inDoubt:
+    'The result of a step is unknown. Check the host, then `runbook resume RUN STEP --assume done|not-done`.',
+  unsteady:
+    '`status`: the cluster differs from the playbook, is degraded or is not installed; no majority is lost.',
+  unanswered: 'A secret, an answer or a confirmation is missing, and runbook cannot ask for it.',
   lost: '`status`: a group has lost its majority.',
   usage: 'The command line is wrong.',
-  interrupted: 'Ctrl-C. `runbook resume` goes on.',
-  terminated: 'SIGTERM. `runbook resume` goes on.',
+  interrupted: 'Ctrl-C. `runbook resume` continues the run.',
+  terminated: 'SIGTERM. `runbook resume` continues the run.',
 }
 
 export type ExitName = keyof typeof exits
 
-/** An end with a message for the person who typed the command: no bug, no stack. */
+/** An expected error that ends the command with a message and an exit code, without a stack trace. */
 export class Quit extends Error {
   override readonly name = 'Quit'
   readonly exit: ExitName
@@ -56,7 +58,7 @@ export class Quit extends Error {
   }
 }
 
-/** How a run's outcome, and the signal that stopped it, end the process. */
+/** Maps a run's outcome, and the signal that stopped the run, to an exit code. */
 export function exitOfRun(outcome: Outcome | undefined, stoppedBy: NodeJS.Signals | undefined): number {
   if (outcome === 'done') return exits.ok
   if (outcome === 'failed') return exits.failed

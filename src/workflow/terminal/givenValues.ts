@@ -23,37 +23,37 @@ export const readers = [
 ]
 
 interface Given {
-  /** The playbook as it was named. */
+  /** The playbook's path as typed on the command line. */
   readonly named: string
   readonly set: readonly string[]
 }
 
-/** By path of the playbook. Values come from the command line, a saved plan or a run. */
+/** The `--set` values by playbook path. They come from the command line, a saved plan or a stored run. */
 const known = new Map<string, Given>()
 
-/** Notes what a playbook was given, so that it is read the same way again, and advice can be typed as it is. */
+/** Stores a playbook's `--set` values, for loading the playbook again and for suggested commands. */
 export function rememberValues(path: string, named: string, set: readonly string[] = []): void {
   if (set.length > 0) known.set(path, { named, set })
 }
 
-/** What the playbook was given before in this process. */
+/** Returns the `--set` values that were stored for this playbook. */
 export function valuesOf(path: string): readonly string[] {
   return known.get(path)?.set ?? []
 }
 
-/** A text in which each advised command has the values that its playbook was given. */
+/** Adds the playbook's `--set` flags to each `runbook` command that a text suggests. */
 export function withValues(text: string): string {
-  let told = text
+  let result = text
   for (const { named, set } of known.values()) {
-    const words = set.map(one => ` --set ${quote(one)}`).join('')
-    // Documents for programs have commands in their texts.
-    const fitting = /^\s*\{/.test(text) ? JSON.stringify(words).slice(1, -1) : words
+    const flags = set.map(assignment => ` --set ${quote(assignment)}`).join('')
+    // JSON output contains commands inside strings, so the flags need JSON escaping there.
+    const escapedFlags = /^\s*\{/.test(text) ? JSON.stringify(flags).slice(1, -1) : flags
     const file = quote(named).replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
     const command = new RegExp(
       `(runbook (?:${readers.join('|')}) (?:[^\\n\`]*? )?${file})(?=[\\s\`;,)"]|$)`,
       'g',
     )
-    told = told.replace(command, typed => `${typed}${fitting}`)
+    result = result.replace(command, suggested => `${suggested}${escapedFlags}`)
   }
-  return told
+  return result
 }

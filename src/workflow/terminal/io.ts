@@ -4,37 +4,37 @@ import type { Clock } from '../../run/world.ts'
 import type { Paint } from '../../views/layout.ts'
 import type { Terminal } from '../../views/progress.ts'
 
-/** Another way to the hosts than their addresses: to pretend ones, behind real SSH on this machine. */
+/** Redirects connections to simulated hosts, which run behind a real SSH server on this machine. */
 export interface Detour {
   readonly at: (host: Host) => Host
   readonly options: Pick<SshOptions, 'knownHosts' | 'privateKeys' | 'agent'>
 }
 
-/** The way to the person or the script that called. Results go to `out`, all else to `err`. */
+/** Input and output of a command. Results go to `out`, and everything else to `err`. */
 export interface Io {
   readonly out: (text: string) => void
   readonly err: (text: string) => void
-  /** A long result: through a pager where somebody looks at a terminal. Absent: as `out`. */
+  /** Shows a long result in a pager. If absent, use `out`. */
   readonly page?: (text: string) => void
   readonly outPaint: Paint
   readonly errPaint: Paint
-  /** Whether each stream is painted at all. */
+  /** Whether each stream uses colours. */
   readonly coloured: { readonly out: boolean; readonly err: boolean }
-  /** A terminal to draw on; undefined where nothing may move. */
+  /** Terminal for animated progress. Undefined if the output must be plain lines. */
   readonly terminal: Terminal | undefined
-  /** Somebody is there to answer. */
+  /** True if the operator can be prompted. */
   readonly interactive: boolean
   readonly env: NodeJS.ProcessEnv
   readonly cwd: string
-  /** Time; sped up in the demonstration. */
+  /** Source of time. The demo uses a faster clock. */
   readonly clock: Clock
   readonly detour?: Detour
-  /** Values in place of the playbook's, as 'NAME=VALUE'. */
+  /** Values of `--set`, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
-  /** What to type when a run is stopped whose folder will be gone: it cannot be gone on with. */
+  /** Command to suggest instead of `resume` when the run's folder is temporary. */
   readonly insteadOfResume?: string
-  /** Called with each playbook before any of its hosts is asked. @throws Quit when it may not be used. Absent: any may */
+  /** Called for each playbook before its hosts are contacted. @throws Quit if the playbook is not allowed */
   readonly admit?: (playbook: { readonly path: string; readonly digest: string }) => void
-  /** @throws Quit when nobody is there, and when `signal` takes the question back */
+  /** Prompts the operator. @throws Quit if the session is not interactive, or if `signal` cancels the prompt */
   readonly question: (text: string, signal?: AbortSignal) => Promise<string>
 }

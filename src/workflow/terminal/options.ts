@@ -2,8 +2,8 @@ export const outputs = ['auto', 'tty', 'plain', 'json'] as const
 
 export type OutputKind = (typeof outputs)[number]
 
-/** What is done when a step fails. 'stop': hold everything as it is, which is the default. */
+/** Reaction to a failed step. The default, 'stop', leaves everything as it is. */
 export type OnFailure = 'stop' | 'rollback'
 
-/** Where runs are kept, unless `--runs-dir` says otherwise. */
+/** Default of `--runs-dir`. */
 export const RUNS_DIR = '.runbook/runs'

@@ -1,18 +1,17 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
-/** The folder that holds schemas/ and playbooks/: the checkout, or `dist` with what the build put there. */
+/** Returns the folder that contains schemas/ and playbooks/: the checkout, or `dist` in a build. */
 export function packageRoot(): string {
   let folder = import.meta.dirname
   while (!existsSync(join(folder, 'package.json'))) {
-    const above = dirname(folder)
-    if (above === folder) throw new Error('the package.json of runbook is gone: install it again')
-    folder = above
+    const parent = dirname(folder)
+    if (parent === folder) throw new Error('the package.json of runbook is gone: install it again')
+    folder = parent
   }
   return folder
 }
 
-/** '0.1.0'. */
 export function packageVersion(): string {
   const { version } = JSON.parse(readFileSync(join(packageRoot(), 'package.json'), 'utf8')) as {
     version: string
@@ -20,7 +19,7 @@ export function packageVersion(): string {
   return version
 }
 
-/** What the bundled program says to `--help`, kept by the build beside the bundle. Undefined: this is no bundle, so ask the parser. */
+/** Returns the `--help` text that the build stored next to the bundle, or undefined when running from source. */
 export function helpText(): string | undefined {
   try {
     return readFileSync(join(import.meta.dirname, 'help.txt'), 'utf8')

@@ -1,18 +1,22 @@
 import { spawnSync } from 'node:child_process'
 
 /**
- * The command line of the pager for long results: RUNBOOK_PAGER, else PAGER, else less; -FIRX where LESS says nothing else: it ends by
- * itself when all fits, keeps colours, and leaves the text standing. Undefined: no pager (nobody looks, or it is empty or `cat`).
+ * Returns the pager command: RUNBOOK_PAGER, PAGER, or `less`. Returns undefined if the output is not a terminal, or
+ * if the pager is empty or `cat`.
  */
-export function pagerOf(env: NodeJS.ProcessEnv, isWatched: boolean): string | undefined {
-  const named = env['RUNBOOK_PAGER'] ?? env['PAGER'] ?? 'less'
-  if (!isWatched || env['TERM'] === 'dumb' || named.trim() === '' || named.trim() === 'cat') return undefined
-  return named
+export function pagerOf(env: NodeJS.ProcessEnv, isTerminal: boolean): string | undefined {
+  const command = env['RUNBOOK_PAGER'] ?? env['PAGER'] ?? 'less'
+  if (!isTerminal || env['TERM'] === 'dumb' || command.trim() === '' || command.trim() === 'cat')
+    return undefined
+  return command
 }
 
-/** Shows a text through the pager. Answers false when there is no such pager; then nothing was shown. */
+/**
+ * Shows text in a pager, and returns false if the pager is not installed. LESS defaults to FIRX: quit if the text
+ * fits, keep colours, and leave the text on the screen.
+ */
 export function showPaged(text: string, pager: string, env: NodeJS.ProcessEnv): boolean {
-  const end = spawnSync(
+  const result = spawnSync(
     'sh',
     ['-c', `command -v ${pager.split(' ')[0] ?? ''} >/dev/null || exit 127; exec ${pager}`],
     {
@@ -21,7 +25,7 @@ export function showPaged(text: string, pager: string, env: NodeJS.ProcessEnv): 
       env: { ...env, LESS: env['LESS'] ?? 'FIRX' },
     },
   )
-  // Who leaves a pager early has seen enough.
-  const left = end.error as NodeJS.ErrnoException | undefined
-  return end.status !== 127 && (left === undefined || left.code === 'EPIPE')
+  // EPIPE only means that the user quit the pager early.
+  const error = result.error as NodeJS.ErrnoException | undefined
+  return result.status !== 127 && (error === undefined || error.code === 'EPIPE')
 }

@@ -1,9 +1,6 @@
 import { Quit } from './exit.ts'
 
-/**
- * A journal has to be on disk before anything is done, and Windows gives no way to have a folder written there.
- * @throws Quit on Windows
- */
+/** Throws Quit on Windows, which cannot sync a directory and so cannot make a journal durable. */
 export function requireJournals(platform: NodeJS.Platform = process.platform): void {
   if (platform !== 'win32') return
   throw new Quit(

@@ -2,7 +2,7 @@ import { Quit } from './exit.ts'
 
 const units: { readonly [unit: string]: number } = { s: 1, m: 60, h: 3600, d: 86_400 }
 
-/** '90s', '10m', '4h', '1h30m' as seconds. @param flag names what was wrong @throws Quit */
+/** Parses a duration such as '90s', '10m' or '1h30m' into seconds. @param flag the option to name in the error */
 export function secondsOf(text: string, flag: string): number {
   const parts = [...text.matchAll(/(\d+)([smhd])/g)]
   if (text === '0') return 0

@@ -1,41 +1,41 @@
 import { closeSync } from 'node:fs'
 
-/** What stops a run from outside. */
+/** Handle for the signal handlers of a run. */
 export interface Interrupt {
-  /** Aborted by the first signal: nothing new is begun. */
+  /** Aborted by the first signal, after which no new step starts. */
   readonly signal: AbortSignal
-  /** Which one came, if any. */
+  /** Returns the signal that was received, if any. */
   stoppedBy(): NodeJS.Signals | undefined
-  /** Back to how it was. */
+  /** Removes the signal handlers. */
   release(): void
 }
 
 /**
- * Ctrl-C or SIGTERM once: stop after what runs now. Twice: now. SIGHUP is ignored: a closed laptop is no reason to stop.
- * @param first called at the first signal, to say what is going on
- * @param second called at the second one; it ends the process
+ * Handles SIGINT and SIGTERM. SIGHUP is ignored, so that a lost terminal does not stop a run.
+ * @param onFirst called for the first signal, which requests a graceful stop
+ * @param onSecond called for the second signal; must exit the process
  */
 export function onInterrupt(
-  first: (signal: NodeJS.Signals) => void,
-  second: (signal: NodeJS.Signals) => void,
+  onFirst: (signal: NodeJS.Signals) => void,
+  onSecond: (signal: NodeJS.Signals) => void,
 ): Interrupt {
   const controller = new AbortController()
-  let by: NodeJS.Signals | undefined
+  let received: NodeJS.Signals | undefined
   const stop = (signal: NodeJS.Signals): void => {
-    if (by !== undefined) return second(signal)
-    by = signal
-    first(signal)
+    if (received !== undefined) return onSecond(signal)
+    received = signal
+    onFirst(signal)
     controller.abort()
   }
   process.on('SIGINT', stop).on('SIGTERM', stop).on('SIGHUP', outliveTerminal)
   return {
     signal: controller.signal,
-    stoppedBy: () => by,
+    stoppedBy: () => received,
     release: () => void process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGHUP', outliveTerminal),
   }
 }
 
-/** As if Ctrl-C was typed, where something else has taken it. */
+/** Simulates Ctrl-C, for cases where a prompt has consumed the real one. */
 export function interruptUs(): void {
   process.emit('SIGINT', 'SIGINT')
 }
@@ -44,17 +44,17 @@ export function endNow(code: number): never {
   process.exit(code)
 }
 
-/** At its end Node puts the terminal back as it was, and crashes where that is gone, unless it is closed by then. */
+/** Closes the standard streams at exit. Otherwise Node crashes when it tries to restore a terminal that is gone. */
 function outliveTerminal(): void {
   process.off('exit', closeStreams).once('exit', closeStreams)
 }
 
 function closeStreams(): void {
-  for (const stream of [0, 1, 2]) {
+  for (const descriptor of [0, 1, 2]) {
     try {
-      closeSync(stream)
+      closeSync(descriptor)
     } catch {
-      // It was closed before.
+      // Already closed.
     }
   }
 }

@@ -1,13 +1,12 @@
 import type { Clock } from '../../run/world.ts'
 
-/** Clocks are also corrected little by little, which is no setting back. */
+/** Backward steps up to this size are normal clock corrections and need no compensation. */
 const TOLERATED_MS = 1_000
 
 /**
- * The machine's time, which here is never set back: it goes on from where it was. Else a wait would get that much longer, and what was seen
- * long ago would pass for news.
- * @param wallMs milliseconds since 1970 by the machine's clock
- * @param passedMs milliseconds since some moment, whatever is done to that clock
+ * Creates a wall clock that never goes backwards. A backward jump would lengthen waits and make old facts look fresh.
+ * @param wallMs system time in milliseconds since the Unix epoch
+ * @param passedMs monotonic time in milliseconds
  */
 export function steadyClock(wallMs = () => Date.now(), passedMs = () => performance.now()): Clock {
   let aheadMs = 0

@@ -1,8 +1,8 @@
 import { readFileSync, readlinkSync } from 'node:fs'
 
-/** A process, told from every other one: of which boot and table of processes it is, and its number there. */
+/** Identifies a process across machines, reboots and containers. */
 export interface ProcessId {
-  /** '' where that cannot be told. */
+  /** Boot id and PID namespace. Empty if they cannot be read. */
   readonly table: string
   readonly pid: number
 }
@@ -11,7 +11,7 @@ export function thisProcess(): ProcessId {
   return { table: processTable(), pid: process.pid }
 }
 
-/** True only when that process was on this machine and is no more. */
+/** True only if the process ran on this machine and has exited. */
 export function hasEnded({ table, pid }: ProcessId): boolean {
   if (table === '' || table !== processTable()) return false
   try {
@@ -22,7 +22,6 @@ export function hasEnded({ table, pid }: ProcessId): boolean {
   }
 }
 
-/** The folder that this process is in. */
 export function workingFolder(): string {
   return process.cwd()
 }

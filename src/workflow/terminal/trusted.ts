@@ -1,15 +1,14 @@
 import { Quit } from './exit.ts'
 
 /**
- * Changing hosts from a job of `pull_request_target` would let anybody who can open a pull request do it: the job has the
- * secrets of the target and the files of the source.
- * @throws Quit in such a job
+ * Throws Quit in a GitHub `pull_request_target` job. Such a job combines the repository's secrets with the pull
+ * request's files, so anyone who can open a pull request could change the hosts.
  */
 export function requireTrustedJob(env: NodeJS.ProcessEnv): void {
   if (env['GITHUB_EVENT_NAME'] !== 'pull_request_target') return
   throw new Quit(
     'refused',
-    'what changes hosts never runs on pull_request_target: strangers could have it done',
+    'runbook never changes hosts in a pull_request_target job: anyone who opens a pull request could trigger it',
     'docs/ci.md shows a job that applies after the merge; nothing was changed',
   )
 }

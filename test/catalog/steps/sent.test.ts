@@ -146,7 +146,7 @@ describe('a large file from beside the playbook', () => {
     rmSync(join(folder, 'image'))
     expect((await apply(plan, untouched)).step?.failure).toMatchObject({
       why: 'interrupted',
-      help: 'put it back, then resume',
+      help: 'restore the file, then resume the run',
     })
     expect(there()).toEqual(['image'])
   })

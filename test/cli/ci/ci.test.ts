@@ -396,7 +396,9 @@ describe('the job summary', () => {
 
 describe('strangers', () => {
   it('cannot apply by way of pull_request_target', () => {
-    expect(() => requireTrustedJob({ GITHUB_EVENT_NAME: 'pull_request_target' })).toThrow(/never runs on/)
+    expect(() => requireTrustedJob({ GITHUB_EVENT_NAME: 'pull_request_target' })).toThrow(
+      /never changes hosts/,
+    )
     expect(() => requireTrustedJob({ GITHUB_EVENT_NAME: 'push' })).not.toThrow()
   })
 
@@ -406,7 +408,7 @@ describe('strangers', () => {
     const reach = () =>
       connectWorld({ hosts: {}, ssh, folder: '/', products: [], secret: () => '', may, io }).hosts
     if (may === 'look') expect(reach()).toEqual({})
-    else expect(reach).toThrow(/never runs on pull_request_target/)
+    else expect(reach).toThrow(/never changes hosts in a pull_request_target job/)
   })
 
   it('are not believed: a tampered plan is refused', async () => {

@@ -45,7 +45,7 @@ it('names what goes on with a run, and what goes on with a drill', async () => {
   await left('exec-1', {})
   await expect(requireUnlocked(['m1'], sessions)).rejects.toMatchObject({
     exit: 'locked',
-    help: expect.stringMatching(/^that was a single command \(exec\).*runbook lock break FILE/) as string,
+    help: expect.stringMatching(/^a `runbook exec` was killed.*runbook lock break FILE/) as string,
   })
   await left('a-drill', { drill: true })
   await expect(requireUnlocked(['m1'], sessions)).rejects.toMatchObject({

@@ -175,7 +175,10 @@ it('a run that is cut short keeps others off while a host is at what it began; a
 
 it('what a host is still at is neither undone, nor planned anew, nor taken for ended on a word', async () => {
   const site = await cutShort()
-  const busy = { exit: 'locked', message: expect.stringContaining('h1 is still at what run') as string }
+  const busy = {
+    exit: 'locked',
+    message: expect.stringContaining('h1 is still running a command of run') as string,
+  }
   await Promise.all([
     expect(site.undoing()).rejects.toMatchObject(busy),
     expect(site.resuming({ replan: true, yes: true })).rejects.toMatchObject(busy),
@@ -198,7 +201,10 @@ it('what a host has gone on to by itself, unheard, is neither undone nor taken f
   site.applying().catch(() => undefined)
   await untilTrue(() => site.ran.length === 2)
   site.loseController(/"sent-ahead"/)
-  const busy = { exit: 'locked', message: expect.stringMatching(/h1 is still at what run .*: two/) as string }
+  const busy = {
+    exit: 'locked',
+    message: expect.stringMatching(/h1 is still running a command of run .*: two/) as string,
+  }
   await Promise.all([
     expect(site.resuming({ assume: 'step.command@h1:two=not-done' })).rejects.toMatchObject(busy),
     expect(site.undoing()).rejects.toMatchObject(busy),
@@ -229,7 +235,10 @@ it('a run that was undone is not gone on with as if what it did were there, nor 
   const [run = ''] = site.runs()
   expect(await site.undoing(run)).toBe(0)
   expect(site.ran).toEqual(['h1 one', 'h1 two', 'h1 undo two', 'h1 undo one'])
-  const over = { exit: 'stale', message: expect.stringContaining('was wound up by run') as string }
+  const over = {
+    exit: 'stale',
+    message: expect.stringContaining('was replaced or rolled back by run') as string,
+  }
   await expect(site.resuming({ run })).rejects.toMatchObject(over)
   await expect(site.undoing(run)).rejects.toMatchObject(over)
   expect(site.ran).toHaveLength(4)
@@ -245,14 +254,14 @@ it('a copy of a run knows from the hosts that it was undone, or gone on with, on
   }
   copy()
   expect(await site.resuming({ run })).toBe(15)
-  const older = { exit: 'stale', message: `run ${run} was gone on with on another machine` }
+  const older = { exit: 'stale', message: `run ${run} was resumed on another machine` }
   await expect(site.resuming({ runsDir: 'copy' })).rejects.toMatchObject(older)
   copy()
   expect(await site.undoing(run)).toBe(0)
   code = 0
   const over = {
     exit: 'stale',
-    message: expect.stringMatching(/was wound up by run \S+, which h[12] knows of$/) as string,
+    message: expect.stringMatching(/was replaced or rolled back by run \S+, according to h[12]$/) as string,
   }
   await expect(site.resuming({ runsDir: 'copy' })).rejects.toMatchObject(over)
   const undoing = rollback({ ...running, runsDir: 'copy', yes: true }, site.io)
@@ -282,7 +291,7 @@ it('a playbook that was renamed is told so, not that nobody has its run any more
   writeFileSync(path, readFileSync(path, 'utf8').replace(/^name: .*/m, 'name: renamed'))
   const from = { ...running, run: 'site.yml', fromHost: 'h1', runsDir: 'copy' }
   await expect(resume(from, site.io)).rejects.toMatchObject({
-    message: expect.stringMatching(/^h1 keeps no run of renamed, but of \S+$/) as string,
+    message: expect.stringMatching(/^h1 keeps no run of renamed, only runs of \S+$/) as string,
     help: expect.not.stringContaining('lock break') as string,
   })
 })
@@ -360,7 +369,7 @@ it('a word on a step that is in no doubt is refused, and the run can be gone on 
   const before = site.journal()
   await expect(site.resuming({ assume: 'step.command@h1:one=done' })).rejects.toMatchObject({
     exit: 'usage',
-    message: 'step.command@h1:one is in no doubt: it failed, and is begun anew',
+    message: 'step.command@h1:one is not in doubt: it failed, and a resume runs it again',
   })
   expect(site.journal()).toBe(before)
   code = 0
@@ -375,7 +384,7 @@ it('a way back that is not gone after all leaves the hosts to the run in doubt',
   const [run = ''] = site.runs()
   await expect(site.undoingAfter(() => site.resuming())).rejects.toMatchObject({
     exit: 'stale',
-    message: `run ${run} went on before its hosts were ours`,
+    message: `run ${run} was resumed before this rollback could lock its hosts`,
   })
   expect(site.ran).toEqual(['h1 one', 'h1 two'])
   expect(await site.locks()).toMatch(new RegExp(`^h1: interrupted by run ${run} [^]*\nh2: free\n$`))

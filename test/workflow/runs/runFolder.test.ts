@@ -141,7 +141,7 @@ describe('runs', () => {
     const unwritable = { ...plan, quorums: 1n } as unknown as typeof plan
     const refused = {
       exit: 'usage',
-      message: expect.stringContaining(`no run can be kept in ${runs}`) as string,
+      message: expect.stringContaining(`cannot save the run in ${runs}`) as string,
     }
     expect(() => newRun(runs, unwritable, origin, nowMs)).toThrow(expect.objectContaining(refused) as Error)
     expect(readdirSync(runs)).toEqual([])
@@ -156,7 +156,7 @@ describe('runs', () => {
     const files = { plan, origin, journal: Buffer.from('') }
     expect(() => {
       adoptRun(join(file, 'runs'), 'x', files)
-    }).toThrow(said('no run can be kept in'))
+    }).toThrow(said('cannot save the run in'))
     expect(keptDurations(file)).toEqual({})
   })
 

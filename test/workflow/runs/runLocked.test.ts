@@ -149,7 +149,7 @@ it('a step that was told to hold and would run by now is not run: nobody agreed 
     },
   )
   expect(code).toBe(13)
-  expect(said).toContain('it would now do what the plan said was done: Two')
+  expect(said).toContain('the plan showed this step as done, but it would run now: Two')
 })
 
 it('nobody is asked about a plan whose hosts somebody else has', async () => {
@@ -251,7 +251,7 @@ describe('a run that never began', () => {
   it('stays here to be given up where nobody knows whether a host is held by it', async () => {
     const { code, isKept, said, id } = await begun('take')
     expect({ code, isKept }).toEqual({ code: exits.unreachable, isKept: true })
-    expect(said).toContain(`run ${id} never began, but h1 may count as held by it: runbook abandon ${id}`)
+    expect(said).toContain(`run ${id} never began, but h1 may still be locked by it: runbook abandon ${id}`)
   })
 
   it('stays here where a host did not hear that it steps back', async () => {

@@ -1,11 +1,11 @@
 import type { Clock } from '../../../run/world.ts'
 
 export interface Patience {
-  /** A second time does no harm, even if the first one came through. */
+  /** True if the request is idempotent. */
   readonly isRepeatable: boolean
-  /** All waits between the tries of one call together. */
+  /** Maximum total time spent waiting between retries. */
   readonly waitMs: number
-  /** Tells by more than the status that another try may do better. */
+  /** Detects transient errors that the status code alone does not reveal. */
   readonly isPassing?: (answer: object) => boolean
 }
 
@@ -13,37 +13,37 @@ const FIRST_WAIT_MS = 1000
 const LONGEST_WAIT_MS = 30_000
 
 /**
- * Tries a call again, after longer and longer waits, where another try may do better: the server has too much to do, has a fault, or the
- * connection was lost. What may have been carried out is sent again only if it is repeatable.
- * @returns the last answer, also a refusal
- * @throws what the last try threw
+ * Sends a request with exponential backoff on rate limits, server errors and lost connections. A request that may
+ * have taken effect is retried only if it is idempotent.
+ * @returns the last response, even an error response
+ * @throws the error of the last attempt
  */
 export async function retried<Answer extends Pick<Response, 'status' | 'headers'>>(
   clock: Clock,
   { isRepeatable, waitMs, isPassing }: Patience,
   send: () => Promise<Answer>,
 ): Promise<Answer> {
-  let left = waitMs
-  for (let next = FIRST_WAIT_MS; ; next = Math.min(2 * next, LONGEST_WAIT_MS)) {
-    const tried = await send().then(
+  let remainingMs = waitMs
+  for (let backoffMs = FIRST_WAIT_MS; ; backoffMs = Math.min(2 * backoffMs, LONGEST_WAIT_MS)) {
+    const result = await send().then(
       answer => ({ answer }),
       (error: unknown) => ({ error }),
     )
     const mayRetry =
-      'error' in tried
-        ? isNotSent(tried.error) || (isRepeatable && isLost(tried.error))
-        : isTooMuch(tried.answer) ||
+      'error' in result
+        ? isNotSent(result.error) || (isRepeatable && isLost(result.error))
+        : isTooMuch(result.answer) ||
           (isRepeatable &&
-            (/^(408|500|502|503|504)$/.test(String(tried.answer.status)) ||
-              isPassing?.(tried.answer) === true))
-    // Many that were refused together do not come back together.
-    const own = next * (0.75 + Math.random() / 2)
-    const wait = Math.max(own, 'answer' in tried ? askedWaitMs(tried.answer, clock.now()) : 0)
-    if (!mayRetry || wait > left) {
-      if ('error' in tried) throw tried.error
-      return tried.answer
+            (/^(408|500|502|503|504)$/.test(String(result.answer.status)) ||
+              isPassing?.(result.answer) === true))
+    // Add jitter, so that clients that failed together do not retry together.
+    const jitteredMs = backoffMs * (0.75 + Math.random() / 2)
+    const wait = Math.max(jitteredMs, 'answer' in result ? askedWaitMs(result.answer, clock.now()) : 0)
+    if (!mayRetry || wait > remainingMs) {
+      if ('error' in result) throw result.error
+      return result.answer
     }
-    left -= wait
+    remainingMs -= wait
     await clock.sleep(wait)
   }
 }
@@ -51,8 +51,8 @@ export async function retried<Answer extends Pick<Response, 'status' | 'headers'
 type Refusal = Pick<Response, 'status' | 'headers'>
 
 /**
- * Refused for having asked too often, so not carried out. GitHub says 403 as well.
- * @see https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api
+ * True if the request was rejected by a rate limit. GitHub also uses 403 for that. @see
+ * https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api
  */
 function isTooMuch({ status, headers }: Refusal): boolean {
   return (
@@ -61,7 +61,7 @@ function isTooMuch({ status, headers }: Refusal): boolean {
   )
 }
 
-/** How long the server asks to wait; 0: it does not say. */
+/** Returns the delay that the server requests, or 0 if there is none. */
 function askedWaitMs({ headers }: Refusal, now: number): number {
   const after = headers.get('retry-after') ?? ''
   if (/^\d+$/.test(after)) return Number(after) * 1000
@@ -71,21 +71,21 @@ function askedWaitMs({ headers }: Refusal, now: number): number {
   return reset > 0 ? reset * 1000 - now : 0
 }
 
-/** No connection was made, so nothing was asked. A name that nobody knows is no matter of time. */
+/** True if connecting failed, so the request was never sent. Excludes unknown host names, which a retry cannot fix. */
 function isNotSent(error: unknown): boolean {
   return codesOf(error).some(code =>
     /^(ECONNREFUSED|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|ENETDOWN|UND_ERR_CONNECT_TIMEOUT)$/.test(code),
   )
 }
 
-/** The connection broke, or no answer came in time: nobody knows how far the server was. */
+/** True if the connection broke or timed out, so the request may have been processed. */
 function isLost(error: unknown): boolean {
   return codesOf(error).some(code =>
     /^(ECONNRESET|EPIPE|ETIMEDOUT|UND_ERR_(SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT)|TimeoutError)$/.test(code),
   )
 }
 
-/** Of an error and what it came from: `fetch` names the reason only there. */
+/** Collects the codes and names of an error and its causes. `fetch` reports the real reason only in `cause`. */
 function codesOf(error: unknown): readonly string[] {
   if (!(error instanceof Error)) return []
   const { code } = error as NodeJS.ErrnoException

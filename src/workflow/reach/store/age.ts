@@ -1,15 +1,16 @@
 import { type Bytes, StoreError } from '../../../run/store.ts'
 
-/** Encrypts to recipients and opens again. */
+/** Encrypts and decrypts byte streams. */
 export interface Seal {
   sealed(bytes: Bytes): Bytes
   opened(bytes: Bytes): Bytes
 }
 
 /**
- * age, as a stream: 64 KiB at a time, so memory stays constant and any change is found.
- * @param identity reference to the text of an identity file; looked up only when something is opened
- * @see https://age-encryption.org/v1
+ * Creates a streaming age cipher. age authenticates 64 KiB chunks, so memory use is constant and tampering is
+ * detected.
+ * @param identity reference to an identity file's text, resolved only for decryption @see
+ * https://age-encryption.org/v1
  */
 export function age(
   recipients: readonly string[],
@@ -20,7 +21,7 @@ export function age(
     async *sealed(bytes) {
       const { Encrypter } = await import('age-encryption')
       const encrypter = new Encrypter()
-      for (const one of recipients) encrypter.addRecipient(one)
+      for (const recipient of recipients) encrypter.addRecipient(recipient)
       yield* (await encrypter.encrypt(streamOf(bytes))) as unknown as Bytes
     },
     async *opened(bytes) {
@@ -36,7 +37,7 @@ export function age(
         if (error instanceof StoreError || !(error instanceof Error)) throw error
         throw new StoreError(
           `it could not be decrypted: ${error.message}`,
-          'see whether the identity of `backup.encrypt.identity` is one of its recipients, and whether the file is whole',
+          'check that the backup was encrypted for the key in `backup.encrypt.identity`, and that the file is complete',
         )
       }
     },
@@ -44,16 +45,16 @@ export function age(
 }
 
 function streamOf(bytes: Bytes): ReadableStream<Uint8Array> {
-  const from = bytes[Symbol.asyncIterator]()
+  const iterator = bytes[Symbol.asyncIterator]()
   return new ReadableStream<Uint8Array>(
     {
       async pull(controller) {
-        const next = await from.next()
+        const next = await iterator.next()
         if (next.done) controller.close()
         else controller.enqueue(next.value)
       },
       async cancel() {
-        await from.return?.()
+        await iterator.return?.()
       },
     },
     { highWaterMark: 0 },

@@ -5,49 +5,51 @@ import { StoreError } from '../../../run/store.ts'
 import { thisProcess } from '../../terminal/thisProcess.ts'
 import type { Raw } from './raw.ts'
 
-/** A folder of this machine: 0700, files 0600. A file is written beside its place, put to disk, and renamed. */
+/**
+ * Creates a store in a local folder (modes 0700 and 0600). Files are written to a temporary name, synced and renamed.
+ */
 export function directory(folder: string): Raw {
-  const at = (name: string): string => join(folder, name)
+  const pathOf = (name: string): string => join(folder, name)
   return {
     async put(name, bytes) {
-      const path = at(name)
-      const beside = `${path}.${String(thisProcess().pid)}.tmp`
+      const path = pathOf(name)
+      const temporaryPath = `${path}.${String(thisProcess().pid)}.tmp`
       let file: FileHandle | undefined
       try {
         await makeFolder(dirname(path))
-        await rm(beside, { force: true })
-        file = await open(beside, 'wx', 0o600)
+        await rm(temporaryPath, { force: true })
+        file = await open(temporaryPath, 'wx', 0o600)
         for await (const piece of bytes) await file.writeFile(piece)
         await file.sync()
         await file.close()
         file = undefined
-        await rename(beside, path)
+        await rename(temporaryPath, path)
       } catch (error) {
         await file?.close().catch(() => undefined)
-        await rm(beside, { force: true }).catch(() => undefined)
+        await rm(temporaryPath, { force: true }).catch(() => undefined)
         throw trouble(error, `${path} could not be written`)
       }
     },
     async *get(name) {
       try {
-        for await (const piece of createReadStream(at(name), { highWaterMark: 256 * 1024 }))
+        for await (const piece of createReadStream(pathOf(name), { highWaterMark: 256 * 1024 }))
           yield piece as Uint8Array
       } catch (error) {
-        throw trouble(error, `${at(name)} cannot be read`)
+        throw trouble(error, `${pathOf(name)} cannot be read`)
       }
     },
     async text(name) {
       try {
-        return await readFile(at(name), 'utf8')
+        return await readFile(pathOf(name), 'utf8')
       } catch (error) {
         if (codeOf(error) === 'ENOENT') return undefined
-        throw trouble(error, `${at(name)} cannot be read`)
+        throw trouble(error, `${pathOf(name)} cannot be read`)
       }
     },
     async folders() {
       try {
-        const seen = await readdir(folder, { withFileTypes: true })
-        return seen.filter(one => one.isDirectory()).map(one => one.name)
+        const entries = await readdir(folder, { withFileTypes: true })
+        return entries.filter(entry => entry.isDirectory()).map(entry => entry.name)
       } catch (error) {
         if (codeOf(error) === 'ENOENT') return []
         throw trouble(error, `${folder} cannot be read`)
@@ -55,15 +57,15 @@ export function directory(folder: string): Raw {
     },
     async remove(name) {
       try {
-        await rm(at(name), { recursive: true, force: true })
+        await rm(pathOf(name), { recursive: true, force: true })
       } catch (error) {
-        throw trouble(error, `${at(name)} cannot be removed`)
+        throw trouble(error, `${pathOf(name)} cannot be removed`)
       }
     },
   }
 }
 
-/** With all above it. Node's own way tries for ever where a file system takes no folders (`/proc`, automounted ones). */
+/** Creates a folder and its parents. Node's recursive mkdir loops forever on `/proc` and on automounted folders. */
 async function makeFolder(folder: string): Promise<void> {
   const make = (): Promise<void> =>
     mkdir(folder, { mode: 0o700 }).catch((error: unknown) => {
@@ -82,11 +84,11 @@ function codeOf(error: unknown): string | undefined {
   return (error as NodeJS.ErrnoException).code
 }
 
-/** What only the file system says is said in a sentence; anything else goes on as it is. */
-function trouble(error: unknown, what: string): unknown {
+/** Converts a file system error to a StoreError. Returns other errors unchanged. */
+function trouble(error: unknown, action: string): unknown {
   const code = codeOf(error)
   if (error instanceof StoreError || code === undefined || !/^E[A-Z]+$/.test(code)) return error
-  const why =
+  const reason =
     code === 'ENOSPC'
       ? 'the disk is full'
       : code === 'ENOENT'
@@ -95,7 +97,7 @@ function trouble(error: unknown, what: string): unknown {
           ? 'not allowed'
           : code
   return new StoreError(
-    `${what}: ${why}`,
-    'see to it that the folder is there, with room, and is yours; then resume',
+    `${action}: ${reason}`,
+    'check that the folder exists, has free space and is writable for you; then resume',
   )
 }

@@ -4,68 +4,69 @@ import { StoreError } from '../../../run/store.ts'
 import { pieces } from '../../../run/transfer.ts'
 import type { Raw } from './raw.ts'
 
-/** 4 MiB a message. */
+/** Blocks per message (4 MiB). */
 const PIECE_BLOCKS = 64
 
 /**
- * A folder of a host of the playbook, reached through the controller. What lies there counts only with the record that is written after
- * it, so a file that grew half-way is none.
+ * Creates a store in a folder on one of the playbook's hosts. Writes are not atomic, but a partial file is ignored
+ * because its metadata record is written last.
  */
 export function hostFolder(host: string, path: string, session: () => Promise<Session>): Raw {
-  const at = (name: string): string => `${path}/${name}`
-  const unable = (what: string, said = '', mayBeDone = false): StoreError =>
+  const pathOf = (name: string): string => `${path}/${name}`
+  const storeError = (problem: string, stderr = '', mayBeDone = false): StoreError =>
     new StoreError(
-      `${host}: ${what}${said === '' ? '' : `: ${said.trim()}`}`,
+      `${host}: ${problem}${stderr === '' ? '' : `: ${stderr.trim()}`}`,
       'look at the disk of that host, then resume',
       mayBeDone,
     )
-  const look = async (
+  const query = async (
     argv: readonly string[],
   ): Promise<{ readonly code: number | undefined; readonly stdout: string }> => {
     const [exit] = await (await session()).probe([{ argv, env: {} }], { timeoutMs: 30_000 })
-    if (exit === undefined) throw unable('it does not answer')
+    if (exit === undefined) throw storeError('it does not answer')
     return exit
   }
   return {
     async put(name, bytes) {
-      const to = await session()
-      if (to.take === undefined) throw unable('this way to it takes no large files')
+      const connection = await session()
+      if (connection.take === undefined) throw storeError('this way to it takes no large files')
       let from = 0
       for await (const piece of pieces(bytes, PIECE_BLOCKS * BLOCK_BYTES)) {
-        const exit = await to.take(at(name), from, piece, '0600')
+        const exit = await connection.take(pathOf(name), from, piece, '0600')
         if (exit.code !== 0)
-          throw unable(`${at(name)} could not be written`, exit.stderr, exit.code === undefined)
+          throw storeError(`${pathOf(name)} could not be written`, exit.stderr, exit.code === undefined)
         from += PIECE_BLOCKS
       }
     },
     async *get(name) {
-      const of = await session()
+      const connection = await session()
       for (let from = 0; ; from += PIECE_BLOCKS) {
-        const piece = await of.read?.(at(name), from, PIECE_BLOCKS)
-        if (piece === undefined) throw unable(`${at(name)} cannot be read`)
+        const piece = await connection.read?.(pathOf(name), from, PIECE_BLOCKS)
+        if (piece === undefined) throw storeError(`${pathOf(name)} cannot be read`)
         if (piece.bytes.length > 0) yield piece.bytes
         if (from * BLOCK_BYTES + piece.bytes.length >= piece.size) return
-        if (piece.bytes.length < PIECE_BLOCKS * BLOCK_BYTES) throw unable(`${at(name)} ends before its end`)
+        if (piece.bytes.length < PIECE_BLOCKS * BLOCK_BYTES)
+          throw storeError(`${pathOf(name)} ends before its end`)
       }
     },
     async text(name) {
-      const piece = await (await session()).read?.(at(name), 0, PIECE_BLOCKS)
+      const piece = await (await session()).read?.(pathOf(name), 0, PIECE_BLOCKS)
       return piece === undefined ? undefined : Buffer.from(piece.bytes).toString('utf8')
     },
     async folders() {
-      const { code, stdout } = await look(['sh', '-c', FOLDERS, 'runbook-store-folders', path])
-      if (code !== 0) throw unable(`${path} cannot be listed`)
+      const { code, stdout } = await query(['sh', '-c', FOLDERS, 'runbook-store-folders', path])
+      if (code !== 0) throw storeError(`${path} cannot be listed`)
       return stdout.split('\n').filter(line => line !== '')
     },
     async remove(name) {
       const exit = await (
         await session()
       ).exec(
-        { argv: ['rm', '-rf', '--', at(name)], env: {} },
+        { argv: ['rm', '-rf', '--', pathOf(name)], env: {} },
         { job: `store.remove.${name}`, timeoutMs: 600_000, onLine: () => undefined },
       )
       if (exit.code !== 0)
-        throw unable(`${at(name)} could not be removed`, exit.stderr, exit.code === undefined)
+        throw storeError(`${pathOf(name)} could not be removed`, exit.stderr, exit.code === undefined)
     },
   }
 }

@@ -10,17 +10,16 @@ import { openOpenPgp } from './openpgp.ts'
 import type { Raw } from './raw.ts'
 import { s3 } from './s3.ts'
 
-/** What a store is opened with. */
 export interface OpenOptions {
   /** The playbook's folder. */
   readonly folder: string
   readonly secret: (reference: string) => string
   readonly sessions: Sessions
-  /** Names the proxy to a bucket, if there is one. */
+  /** Environment with the proxy settings for S3. */
   readonly env?: NodeJS.ProcessEnv
 }
 
-/** A store as the playbook names it, ready for use. Nothing is asked of it yet. */
+/** Opens the backup store that a playbook declares. Makes no request yet. */
 export function openStore(store: StoreAddress, options: OpenOptions): Store {
   const { secret } = options
   const raw = rawOf(store, options)
@@ -37,7 +36,7 @@ export function openStore(store: StoreAddress, options: OpenOptions): Store {
           yield piece
         }
       })()
-      // Records and manifests hold no secret, and say what is there to whoever has no key.
+      // Metadata and checksums stay unencrypted, so that sets can be listed without the key. They contain no secrets.
       await raw.put(name, seal && !isOpen(name) ? seal.sealed(counted) : counted, expected)
       return { bytes: size, sha256: hash.digest('hex') }
     },
@@ -49,7 +48,6 @@ export function openStore(store: StoreAddress, options: OpenOptions): Store {
   }
 }
 
-/** What is never encrypted: sizes and digests. */
 function isOpen(name: string): boolean {
   return name.endsWith('.json') || name.endsWith('SHA256SUMS')
 }

@@ -7,8 +7,8 @@ import { finished } from 'node:stream/promises'
 import { type Bytes, StoreError } from '../../../run/store.ts'
 
 /**
- * What is inside an OpenPGP message that was encrypted with a passphrase, by this machine's `gpg`: the tool that UCP's manual
- * uses for its backups. The passphrase goes by a pipe of its own; a folder that is thrown away afterwards is its home.
+ * Decrypts a passphrase-protected OpenPGP message with the local `gpg`, as UCP's manual does for backups. The
+ * passphrase is passed through a separate pipe, and gpg gets a temporary home folder.
  */
 export async function* openOpenPgp(bytes: Bytes, passphrase: string): Bytes {
   const home = await mkdtemp(join(tmpdir(), 'runbook-gpg-'))
@@ -34,37 +34,37 @@ export async function* openOpenPgp(bytes: Bytes, passphrase: string): Bytes {
       resolve(code ?? 1)
     })
   })
-  let said = ''
-  child.stderr.on('data', (chunk: Buffer) => (said = (said + chunk.toString('utf8')).slice(-500)))
+  let stderrTail = ''
+  child.stderr.on('data', (chunk: Buffer) => (stderrTail = (stderrTail + chunk.toString('utf8')).slice(-500)))
   const secret = child.stdio[3] as Writable
   secret.on('error', () => undefined)
   secret.end(`${passphrase}\n`)
-  let broken: unknown
-  const fed = (async () => {
+  let inputError: unknown
+  const inputWritten = (async () => {
     for await (const piece of bytes)
       if (!child.stdin.write(piece))
         await Promise.race([new Promise(resolve => child.stdin.once('drain', resolve)), ended])
     child.stdin.end()
     await finished(child.stdin)
   })().catch((error: unknown) => {
-    broken = error
+    inputError = error
     child.stdin.destroy()
   })
   child.stdin.on('error', () => undefined)
   try {
     for await (const piece of child.stdout) yield piece as Uint8Array
-    const end = await ended
-    await fed
-    if (broken instanceof StoreError) throw broken
-    if (end instanceof Error)
+    const exit = await ended
+    await inputWritten
+    if (inputError instanceof StoreError) throw inputError
+    if (exit instanceof Error)
       throw new StoreError(
-        `what is encrypted with a passphrase cannot be opened: gpg: ${end.message}`,
+        `the passphrase-protected backup cannot be decrypted: gpg: ${exit.message}`,
         'install gpg (GnuPG 2.1 or later) on this machine',
       )
-    if (end !== 0)
+    if (exit !== 0)
       throw new StoreError(
-        `it could not be decrypted (gpg exit ${String(end)}: ${said.trim().split('\n').at(-1) ?? ''})`,
-        'see whether the passphrase is the one of that backup',
+        `it could not be decrypted (gpg exit ${String(exit)}: ${stderrTail.trim().split('\n').at(-1) ?? ''})`,
+        'check that the passphrase is the one this backup was made with',
       )
   } finally {
     child.kill()

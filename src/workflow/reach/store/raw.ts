@@ -1,11 +1,11 @@
 import type { Bytes } from '../../../run/store.ts'
 
-/** A store without encryption: bytes in, the same bytes out. Files appear whole or not at all. All methods throw DepotError. */
+/** A store backend without encryption. All methods throw StoreError. */
 export interface Raw {
-  /** @param expected how many bytes there will be, about; asked when the first have come */
+  /** Writes a file. @param expected returns the approximate size; called after the first chunk has arrived */
   put(name: string, bytes: Bytes, expected?: () => number | undefined): Promise<void>
   get(name: string): Bytes
-  /** A small file's text; undefined when there is none. */
+  /** Reads a small file as text. Returns undefined if the file does not exist. */
   text(name: string): Promise<string | undefined>
   folders(): Promise<readonly string[]>
   remove(folder: string): Promise<void>

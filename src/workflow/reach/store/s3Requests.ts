@@ -10,7 +10,7 @@ export interface S3Access {
   readonly region: string
   readonly accessKeyId: string
   readonly secretAccessKey: string
-  /** Names the proxy, if there is one. */
+  /** Environment with the proxy settings. */
   readonly env?: NodeJS.ProcessEnv
   readonly clock?: Clock
 }
@@ -20,7 +20,7 @@ export interface S3Request {
   readonly url: string
   readonly headers?: { readonly [name: string]: string }
   readonly body?: Uint8Array | string
-  /** No answer for this long is none. */
+  /** Timeout for the response. */
   readonly limitMs?: number
 }
 
@@ -28,31 +28,31 @@ export interface S3Answer {
   readonly status: number
   readonly headers: Headers
   readonly text: string
-  /** The request was to change something, and nobody knows whether it did. */
+  /** True if a modifying request may have taken effect although no response confirmed it. */
   readonly mayBeDone: boolean
 }
 
 const LIMIT_MS = 120_000
-/** A line this slow is still waited for. */
+/** Slowest upload rate that the timeout allows for. */
 const SLOWEST_BYTES_PER_MS = 50
-/** Until the store has answered once, its address may be wrong; then an upload of hours is worth some patience. */
+/** Retry only briefly until the first success, since the address may be wrong. After that, protect long uploads. */
 const FIRST_WAIT_MS = 6_000
 const WAIT_MS = 300_000
-/** Nobody was there to hear the request, or nobody who could be trusted with it. */
+/** Connection and TLS errors, which mean that the request was never sent. */
 const NEVER_SENT =
   /^(ECONNREFUSED|ENOTFOUND|EAI_|EHOSTUNREACH|ENETUNREACH|CERT_|ERR_TLS|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO)/
-/** The store, or what stands before it, broke down over a request. Other codes say that it was not carried out. */
+/** Statuses after which a request may or may not have taken effect. */
 const UNSURE = new Set([500, 502, 504])
-/** Refusals of a request that was damaged, slow or in the way of another, and errors that S3 tells with status 200. */
+/** Transient S3 error codes. Some of them arrive with status 200. */
 const PASSING =
   /<Code>(BadDigest|RequestTimeout|OperationAborted|InternalError|ServiceUnavailable|SlowDown)<\/Code>/
 
-/** Signed requests to a bucket, each sent again where that may help: all of S3's may be. All methods throw StoreError. */
+/** Creates a client that signs S3 requests and retries them. All requests are idempotent. Methods throw StoreError. */
 export function s3Requests({ env = {}, clock = steadyClock(), ...access }: S3Access) {
   const fetch = fetchThrough(env)
   let hasAnswered = false
 
-  /** Signed for each try: a signature is good for some minutes. */
+  /** Signs and sends one attempt. Each attempt is signed again, because signatures expire after a few minutes. */
   const send = async (
     { method, url, headers, body }: S3Request,
     signal: AbortSignal | null,
@@ -64,7 +64,7 @@ export function s3Requests({ env = {}, clock = steadyClock(), ...access }: S3Acc
       method,
       url,
       service: 's3',
-      // Buckets with Object Lock take nothing without a digest: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObject.html
+      // Buckets with Object Lock require a checksum: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObject.html
       headers: { ...headers, ...digest },
     })
     const signed = await signer.sign()
@@ -75,43 +75,43 @@ export function s3Requests({ env = {}, clock = steadyClock(), ...access }: S3Acc
       ...(body !== undefined && { body: body as Uint8Array<ArrayBuffer> | string }),
     })
   }
-  const patiently = async <Answer extends Pick<Response, 'status' | 'headers'>>(
-    what: S3Request,
-    once: () => Promise<Answer>,
+  const sendPatiently = async <Answer extends Pick<Response, 'status' | 'headers'>>(
+    request: S3Request,
+    attempt: () => Promise<Answer>,
   ): Promise<Answer & { readonly mayBeDone: boolean }> => {
-    // Also where a later try is refused for certain.
+    // Stays true even if a later attempt is definitely rejected.
     let mayBeDone = false
     const waitMs = hasAnswered ? WAIT_MS : FIRST_WAIT_MS
     try {
       const answer = await retried(clock, { isRepeatable: true, waitMs, isPassing }, async () => {
         try {
-          const one = await once()
-          if (changes(what) && UNSURE.has(one.status)) mayBeDone = true
-          return one
+          const response = await attempt()
+          if (changes(request) && UNSURE.has(response.status)) mayBeDone = true
+          return response
         } catch (error) {
-          if (changes(what) && !NEVER_SENT.test(codeOf(error))) mayBeDone = true
+          if (changes(request) && !NEVER_SENT.test(codeOf(error))) mayBeDone = true
           throw error
         }
       })
       hasAnswered ||= answer.status < 400
       return Object.assign(answer, { mayBeDone })
     } catch (error) {
-      throw unable(`${what.method} ${what.url} was not answered`, messageOf(error), mayBeDone)
+      throw unable(`${request.method} ${request.url} was not answered`, messageOf(error), mayBeDone)
     }
   }
   return {
     clock,
-    /** A small answer, read whole. */
-    ask: (what: S3Request): Promise<S3Answer> => {
-      const { length = 0 } = what.body ?? {}
-      const limitMs = (what.limitMs ?? LIMIT_MS) + Math.ceil(length / SLOWEST_BYTES_PER_MS)
-      return patiently(what, async () => {
-        const response = await send(what, AbortSignal.timeout(limitMs))
+    /** Sends a request and reads the whole response. */
+    ask: (request: S3Request): Promise<S3Answer> => {
+      const { length = 0 } = request.body ?? {}
+      const limitMs = (request.limitMs ?? LIMIT_MS) + Math.ceil(length / SLOWEST_BYTES_PER_MS)
+      return sendPatiently(request, async () => {
+        const response = await send(request, AbortSignal.timeout(limitMs))
         return { status: response.status, headers: response.headers, text: await response.text() }
       })
     },
-    /** An answer whose body is still to come. */
-    open: (what: S3Request): Promise<Response> => patiently(what, () => send(what, null)),
+    /** Sends a request and returns the response with its body unread. */
+    open: (request: S3Request): Promise<Response> => sendPatiently(request, () => send(request, null)),
   }
 }
 
@@ -123,9 +123,9 @@ function changes({ method }: S3Request): boolean {
   return method !== 'GET' && method !== 'HEAD'
 }
 
-export function unable(what: string, why: string, mayBeDone = false): StoreError {
+export function unable(failure: string, reason: string, mayBeDone = false): StoreError {
   const help = 'look at endpoint, bucket and keys in the playbook, then resume or run it again'
-  return new StoreError(`${what}: ${why}`, help, mayBeDone)
+  return new StoreError(`${failure}: ${reason}`, help, mayBeDone)
 }
 
 function codeOf(error: unknown): string {

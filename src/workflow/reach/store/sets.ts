@@ -2,40 +2,39 @@ import { type BackupSet, fileOf, type PartName, readSet } from '../../../catalog
 import type { Topology } from '../../../playbook/topology.ts'
 import { readRecord, type Store, type StoredRecord } from '../../../run/store.ts'
 
-/** What one file of a set is, as its record says. */
+/** One file of a backup set, with its metadata record. */
 interface SetPart {
   readonly part: PartName
   readonly record?: StoredRecord
 }
 
-/** One folder of a store, as far as it can be told without reading archives. */
+/** Summary of a backup set, built from its metadata without reading the archives. */
 export interface SeenSet {
   readonly name: string
-  /** Absent: its document is missing or no document of a set. */
+  /** Contents of set.json. Absent if that file is missing or invalid. */
   readonly set?: BackupSet
   readonly parts: readonly SetPart[]
   readonly keptAt?: string
   readonly bytes: number
-  /** Why it is not complete; empty: it is. */
+  /** Reasons why the set is incomplete. Empty for a complete set. */
   readonly missing: readonly string[]
 }
 
-/** What a store has, newest first: by when it was begun, since a set may have any name. @throws DepotError */
+/** Lists the backup sets in a store, newest first. Sorts by creation time, because a set can have any name. */
 export async function seenSets(store: Store): Promise<readonly SeenSet[]> {
   const names = await store.folders()
-  const seen: SeenSet[] = []
-  for (const name of [...names].reverse()) seen.push(await seenSet(store, name))
+  const summaries: SeenSet[] = []
+  for (const name of [...names].reverse()) summaries.push(await seenSet(store, name))
   const begunMs = ({ keptAt }: SeenSet): number => (keptAt === undefined ? 0 : Date.parse(keptAt) || 0)
-  return seen.sort((a, b) => begunMs(b) - begunMs(a))
+  return summaries.sort((a, b) => begunMs(b) - begunMs(a))
 }
 
-/** One set by its name. @throws DepotError */
 export async function seenSet(store: Store, name: string): Promise<SeenSet> {
   const text = await store.text(`${name}/set.json`)
-  const read = text === undefined ? undefined : readSet(text)
-  // Somebody may have given its folder another name.
-  const set = read && { ...read, set: name }
-  const own = await readRecord(store, `${name}/set.json`)
+  const parsed = text === undefined ? undefined : readSet(text)
+  // Use the folder's name, because the folder may have been renamed.
+  const set = parsed && { ...parsed, set: name }
+  const setRecord = await readRecord(store, `${name}/set.json`)
   const parts: SetPart[] = []
   const missing: string[] = []
   if (text === undefined) missing.push('its document set.json is not there')
@@ -54,20 +53,23 @@ export async function seenSet(store: Store, name: string): Promise<SeenSet> {
     name,
     ...(set && { set }),
     parts,
-    ...(own && { keptAt: own.keptAt }),
-    bytes: parts.reduce((sum, one) => sum + (one.record?.bytes ?? 0), 0),
+    ...(setRecord && { keptAt: setRecord.keptAt }),
+    bytes: parts.reduce((sum, entry) => sum + (entry.record?.bytes ?? 0), 0),
     missing,
   }
 }
 
-/** Returns the complete sets that carry the playbook's name, newest first. Sets of other hosts come last: a playbook may have been copied. */
+/**
+ * Returns the complete sets with the playbook's name, newest first. Sets from other hosts come last, since the
+ * playbook may be a copy.
+ */
 export function completeSetsOf(topology: Topology, all: readonly SeenSet[]): readonly SeenSet[] {
   const complete = all.filter(({ set, missing }) => missing.length === 0 && set?.cluster === topology.name)
   const isOfTheseHosts = ({ set }: SeenSet): boolean =>
     set?.swarm.host === ''
       ? set.registry?.externalUrl === topology.registry?.externalUrl
       : topology.hosts[set?.swarm.host ?? '']?.address === set?.swarm.address
-  return [...complete.filter(isOfTheseHosts), ...complete.filter(seen => !isOfTheseHosts(seen))]
+  return [...complete.filter(isOfTheseHosts), ...complete.filter(summary => !isOfTheseHosts(summary))]
 }
 
 /** Parses a SHA256SUMS file into digests by file name. */

@@ -5,8 +5,8 @@ import { Quit } from '../../terminal/exit.ts'
 import { age } from './age.ts'
 
 /**
- * Encrypts and decrypts one byte. A set is decrypted only by its last step, hours after the first.
- * @throws Quit if the identity cannot read what the recipients are given
+ * Encrypts and decrypts one byte, because a backup would reveal a wrong key only in its last step, hours later.
+ * @throws Quit if the identity cannot decrypt data that is encrypted for the recipients
  */
 export async function requireWorkingIdentity(
   { recipients, identity }: NonNullable<StoreAddress['age']>,
