@@ -44,7 +44,7 @@ describe('cmd:', () => {
 
 it('prompt: is missing where nobody is', () => {
   expect(readSecretPrompt('Password', { CI: 'true' })).toMatchObject({
-    wrong: expect.stringContaining('nobody is there') as string,
+    wrong: expect.stringContaining('cannot prompt for it') as string,
   })
 })
 

@@ -15,7 +15,7 @@ it('names the step that is in doubt, and asks a host that was out of reach first
     { steps: steps({ why: 'unreachable', host: 'a', detail: 'gone', help }) },
     'run-1',
   )
-  expect(lost).toMatch(/^When a can be reached again .*\n {2}runbook resume run-1\nLook at the host/)
+  expect(lost).toMatch(/^When a is reachable again, .*\n {2}runbook resume run-1\nLook at the host/)
   const shown = 'web join'
   const gone = inDoubtCommands(
     { steps: steps({ why: 'in-doubt', host: 'a', op: 0, shown, detail: 'gone' }) },

@@ -332,7 +332,7 @@ it('what another run came after is not gone on with unseen, but by a new plan', 
   const after = site.ran.length
   await expect(site.resuming({ run })).rejects.toMatchObject({
     exit: 'stale',
-    message: expect.stringMatching(/^run \S+ of \S+ has held h1 since run/) as string,
+    message: expect.stringMatching(/^run \S+ of \S+ locked h1 after run/) as string,
     help: expect.stringMatching(/runbook resume \S+ --runs-dir \S+ --replan/) as string,
   })
   expect(site.ran).toHaveLength(after)

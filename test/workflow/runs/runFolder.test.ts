@@ -114,7 +114,7 @@ describe('runs', () => {
     const second = start(runs, nowMs + 60_000, '/x/other.yml')
     const asks = {
       exit: 'usage',
-      message: expect.stringContaining(`not over: ${first} (site.yml)`) as string,
+      message: expect.stringContaining(`unfinished runs: ${first} (site.yml)`) as string,
     }
     expect(() => keptRun(runs, undefined)).toThrow(expect.objectContaining(asks) as Error)
     expect(keptRun(runs, first).at.id).toBe(first)
@@ -179,6 +179,8 @@ describe('runs', () => {
     const runs = join(folder, 'c')
     const id = start(runs, nowMs)
     writeFileSync(join(runs, id, 'run.json'), '{"format":"runbook.run/9"}')
-    expect(() => keptRun(runs, undefined)).toThrow(/is not runbook.run\/1 but runbook.run\/9/)
+    expect(() => keptRun(runs, undefined)).toThrow(
+      /has the format runbook.run\/9, but this version reads runbook.run\/1/,
+    )
   })
 })
