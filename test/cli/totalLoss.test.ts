@@ -152,7 +152,7 @@ describe('UCP and DTR', () => {
     const encrypt = `encrypt: { recipients: [${await identityToRecipient(other)}], identity: "file:key" }`
     editPlaybook(site, text => text.replace('images: { copy', `${encrypt}, $&`))
     const withoutKey = await site.type('runbook backup create minimal.yml --dry-run')
-    expect(withoutKey).toMatchObject({ code: 0, text: expect.stringContaining('not tried') as string })
+    expect(withoutKey).toMatchObject({ code: 0, text: expect.stringContaining('not tested') as string })
     writeFileSync(join(site.folder, 'key'), own, { mode: 0o600 })
     for (const flag of ['--dry-run', '--yes']) {
       const { code, text } = await site.type(`runbook backup create minimal.yml ${flag}`)
