@@ -11,33 +11,33 @@ import { seconds } from './file/resolve.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 
-/** Answers by phase, as somebody wrote them down beforehand: `ID: { by: alice, answer: …, after: 5m }`. */
+/** Prepared answers by phase id, written in the answers file as `ID: { by: alice, answer: …, after: 5m }`. */
 export type Answers = ReadonlyMap<string, Answer>
 
-/** @throws Quit when the file cannot be read or is no such file */
+/** @throws Quit if the file is unreadable or malformed */
 export function readAnswers(file: string | undefined, io: Io): Answers {
   if (file === undefined) return new Map()
-  const wrong = (what: string): Quit =>
-    new Quit('invalid', `${file}: ${what}`, 'as in `declare: { by: alice, answer: true, after: 5m }`')
+  const invalidFile = (problem: string): Quit =>
+    new Quit('invalid', `${file}: ${problem}`, 'as in `declare: { by: alice, answer: true, after: 5m }`')
   let text: string
   try {
     text = decodeText(readFileSync(resolve(io.cwd, file)))
   } catch (error) {
-    throw wrong((error as Error).message)
+    throw invalidFile((error as Error).message)
   }
   const parsed = parseForeign(text)
-  if ('message' in parsed) throw wrong(`line ${parsed.line}: ${parsed.message}`)
+  if ('message' in parsed) throw invalidFile(`line ${parsed.line}: ${parsed.message}`)
   const given = parsed.root?.value
-  if (!isObject(given)) throw wrong('it is no map of answers')
+  if (!isObject(given)) throw invalidFile('expected a map from phase ids to answers')
   return new Map(
-    Object.entries(given).map(([id, one]) => {
-      if (!isObject(one)) throw wrong(`the answer to '${id}' is no map`)
-      const { by, answer = true, after, ...others } = one
+    Object.entries(given).map(([id, entry]) => {
+      if (!isObject(entry)) throw invalidFile(`the answer to '${id}' must be a map`)
+      const { by, answer = true, after, ...others } = entry
       const [unknown] = Object.keys(others)
-      if (unknown !== undefined) throw wrong(`unknown key '${unknown}' in '${id}'`)
-      if (typeof by !== 'string' || by === '') throw wrong(`'${id}' does not say who answers ('by')`)
+      if (unknown !== undefined) throw invalidFile(`unknown key '${unknown}' in '${id}'`)
+      if (typeof by !== 'string' || by === '') throw invalidFile(`'${id}' does not say who answers ('by')`)
       if (after !== undefined && (typeof after !== 'string' || !/^(\d+[smhd])+$/.test(after)))
-        throw wrong(`'after' of '${id}' is a time like 90s or 5m`)
+        throw invalidFile(`'after' of '${id}' must be a duration like 90s or 5m`)
       return [
         id,
         { by, answer: answer as Json, ...(after !== undefined && { afterSeconds: seconds(after) }) },
@@ -46,7 +46,6 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
   )
 }
 
-/** Phases that a person has a part in. In a tabletop all of them are. */
 export function asksPeople(phase: Phase, mode: Drill['mode']): boolean {
   if (mode === 'tabletop') return true
   return (
@@ -56,7 +55,7 @@ export function asksPeople(phase: Phase, mode: Drill['mode']): boolean {
 
 const values: { readonly [type: string]: Json } = { integer: 0, number: 0, string: '', boolean: true }
 
-/** What people are taken to say where a drill is only shown or rehearsed: yes, after as long as the paper allows. */
+/** Builds placeholder answers for a planned or simulated drill: always yes, after the phase's planned duration. */
 export function supposedAnswers(drill: Drill): Answers {
   return new Map(
     drill.phases
@@ -74,33 +73,33 @@ export function supposedAnswers(drill: Drill): Answers {
 }
 
 /**
- * All that would be asked, before anything is done: an answer that is missing in the middle would leave the faults on.
- * @throws Quit 'unanswered' where nobody is there to be asked and the file has no answer
+ * Checks all answers before the drill starts, because stopping midway for a missing answer would leave faults active.
+ * @throws Quit 'unanswered' if an answer is missing and the terminal is not interactive
  */
 export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: readonly string[] = []): void {
-  const wanted = [...drill.phases.filter(phase => asksPeople(phase, drill.mode)).map(one => one.id), ...extra]
+  const wanted = [...drill.phases.filter(phase => asksPeople(phase, drill.mode)).map(phase => phase.id), ...extra]
   const missing = wanted.filter(id => !answers.has(id))
   for (const phase of drill.phases) {
     const given = answers.get(phase.id)
-    const wrong = given === undefined ? undefined : mismatch(phase, given.answer)
-    if (wrong !== undefined) throw new Quit('invalid', `the answer to '${phase.id}' ${wrong}`)
-    const helper = given === undefined ? undefined : excluded(drill, given.by)
-    if (helper !== undefined) throw new Quit('refused', helper)
+    const problem = given === undefined ? undefined : mismatch(phase, given.answer)
+    if (problem !== undefined) throw new Quit('invalid', `the answer to '${phase.id}' ${problem}`)
+    const refusal = given === undefined ? undefined : excluded(drill, given.by)
+    if (refusal !== undefined) throw new Quit('refused', refusal)
   }
   if (missing.length === 0 || io.interactive) return
   throw new Quit(
     'unanswered',
-    `nobody is there to answer: ${missing.join(', ')}`,
+    `these phases need an answer, but the terminal is not interactive: ${missing.join(', ')}`,
     'give the answers beforehand, with --answers FILE; nothing was done',
   )
 }
 
-/** What a phase is told: from the file, else by whoever sits at the terminal. */
+/** Returns the prepared answer for a phase, or else prompts at the terminal. */
 export async function answerTo(phase: Phase, drill: Drill, answers: Answers, io: Io): Promise<Answer> {
   const given = answers.get(phase.id)
-  const pretends = drill.mode === 'rehearse'
-  if (given !== undefined) return pretends ? given : { by: given.by, answer: given.answer }
-  if (!io.interactive) throw new Unanswered(`nobody is there to answer: ${phase.id}`)
+  const isSimulated = drill.mode === 'rehearse'
+  if (given !== undefined) return isSimulated ? given : { by: given.by, answer: given.answer }
+  if (!io.interactive) throw new Unanswered(`the phase ${phase.id} needs an answer, but the terminal is not interactive`)
   const prompt =
     'prompt' in phase
       ? phase.prompt
@@ -116,7 +115,7 @@ export async function answerTo(phase: Phase, drill: Drill, answers: Answers, io:
   return { by, answer }
 }
 
-/** @throws Unanswered when it is taken back, or somebody presses Ctrl-C in place of an answer */
+/** @throws Unanswered if the prompt is cancelled, for example with Ctrl-C */
 async function said(question: string, io: Io): Promise<string> {
   try {
     return (await io.question(question)).trim()
@@ -128,9 +127,9 @@ async function said(question: string, io: Io): Promise<string> {
 async function whoAnswers(drill: Drill, io: Io): Promise<string> {
   for (;;) {
     const by = (await said('who answers? ', io)) || localUser()
-    const helper = excluded(drill, by)
-    if (helper === undefined) return by
-    io.err(`${helper}\n`)
+    const refusal = excluded(drill, by)
+    if (refusal === undefined) return by
+    io.err(`${refusal}\n`)
   }
 }
 
@@ -142,12 +141,12 @@ async function asked(name: string, type: AnswerType, io: Io): Promise<Json> {
     const number = Number(text)
     if (type === 'number' && text !== '' && Number.isFinite(number)) return number
     if (type === 'integer' && text !== '' && Number.isInteger(number)) return number
-    io.err(`that is no ${type}\n`)
+    io.err(`enter a value of type ${type}\n`)
   }
 }
 
-function excluded({ excluded: out }: Drill, by: string): string | undefined {
-  return out.includes(by) ? `${by} may not help in this drill (roles.excluded)` : undefined
+function excluded({ excluded: excludedPeople }: Drill, by: string): string | undefined {
+  return excludedPeople.includes(by) ? `${by} may not help in this drill (roles.excluded)` : undefined
 }
 
 function mismatch(phase: Phase, answer: Json): string | undefined {

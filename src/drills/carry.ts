@@ -14,6 +14,7 @@ import { openSessions, type Sessions, type World } from '../run/world.ts'
 import type { Store } from '../run/store.ts'
 import { simulatedStore } from '../twin/store.ts'
 import { virtualClock } from '../twin/clock.ts'
+import type { Estate } from '../twin/estate.ts'
 import { connectTwin } from '../twin/connect.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
@@ -23,7 +24,7 @@ import { type Answers, answerTo } from './answers.ts'
 import type { ValidDrill } from './load.ts'
 import { phasePlan, undoPlanOf } from './phasePlan.ts'
 
-/** One part of a drill: from where it is to its end, or to where it stops. */
+/** Input for one uninterrupted stretch of a drill, from its start or resume point until it ends or stops. */
 export interface DrillPart {
   readonly of: ValidDrill
   readonly id: string
@@ -32,19 +33,19 @@ export interface DrillPart {
   readonly emit: (event: Event) => void
   readonly signal: AbortSignal
   readonly io: Io
-  /** Hosts that nobody else held since the drill was there. */
+  /** Hosts that no other run has locked since this drill last held them. */
   readonly continued?: ReadonlySet<HostName>
-  /** The plan that a phase began with, where it did. */
+  /** Returns the saved plan of a phase that has already started. */
   readonly kept: (phase: string) => Plan | undefined
-  readonly keep: (phase: string, made: PhasePlan) => void
+  readonly keep: (phase: string, planned: PhasePlan) => void
 }
 
-/** Groups are looked at this often: on real hosts every look asks each of them. */
+/** Interval between cluster health checks. Each check queries every member. */
 const WATCH_SECONDS = { pretended: 15, real: 10 } as const
 const NAP_MS = { pretended: 3_600_000, real: 1_000 } as const
 const WIDTH = 10
 
-/** On real hosts, through sessions that are already ours. */
+/** Runs a drill over sessions that the caller has already opened. */
 export async function runLiveDrill(
   job: DrillPart,
   world: World,
@@ -54,7 +55,7 @@ export async function runLiveDrill(
   const { of, id, io, kept, keep } = job
   const { drill, playbook, identity } = of
   const canaries = canariesOf(playbook.topology, drill.canaries.from)
-  if (canaries === undefined) throw new Quit('invalid', `${playbook.topology.name} has no registry to try`)
+  if (canaries === undefined) throw new Quit('invalid', `${playbook.topology.name} has no registry for the drill to test`)
   const stage: DrillStage = {
     id,
     drill,
@@ -72,13 +73,13 @@ export async function runLiveDrill(
     watchSeconds: WATCH_SECONDS[time],
     napMs: NAP_MS[time],
     planOf: async (phase: Phase, run: string): Promise<PhasePlan> => {
-      const before = kept(phase.id)
-      const begun = job.past.some(event => event.kind === 'run-started' && event.run === run)
-      const made = await (begun && before !== undefined
-        ? again(before, phase, of, id, world, sessions)
+      const savedPlan = kept(phase.id)
+      const hasStarted = job.past.some(event => event.kind === 'run-started' && event.run === run)
+      const planned = await (hasStarted && savedPlan !== undefined
+        ? again(savedPlan, phase, of, id, world, sessions)
         : phasePlan(playbook, drill, id, phase, world, sessions))
-      keep(phase.id, made)
-      return made
+      keep(phase.id, planned)
+      return planned
     },
     undoPlan: (faults, by) => undoPlanOf(playbook, faults, by),
     answer: phase => answerTo(phase, drill, job.answers, io),
@@ -87,15 +88,15 @@ export async function runLiveDrill(
   return runDrill(stage)
 }
 
-/** The groups that are watched: those whom the playbook means to be members, whoever is one at the moment. */
+/** Lists the quorums with the members that the playbook declares, regardless of current membership. */
 function groupsIn({ topology, digest }: ValidPlaybook): readonly Quorum[] {
   return [
     ...compile(topology, digest, products, new Map()).quorums,
-    ...products.flatMap(one => (one.wanted(topology) ? (one.alike?.(topology) ?? []) : [])),
+    ...products.flatMap(product => (product.wanted(topology) ? (product.alike?.(topology) ?? []) : [])),
   ]
 }
 
-/** A phase that was begun goes on with its own plan, whatever another survey would say now. */
+/** A phase that has already started continues with its saved plan, even if the hosts have changed since. */
 async function again(
   plan: Plan,
   phase: Phase,
@@ -114,18 +115,21 @@ function isBusinessHours(now: Date): boolean {
   return now.getDay() >= 1 && now.getDay() <= 5 && now.getHours() >= 9 && now.getHours() < 17
 }
 
-/** On pretended hosts that are as the playbook wants them, in virtual time. Needs no host and no secret. */
+/** Builds the environment for a drill on simulated hosts, in virtual time. */
+export function createSimulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
+const { models, facts, secret, file } = stageFor(playbook, estate)
+const clock = virtualClock(estate.clockMs)
+const connect = connectTwin(estate, models, clock)
+const ask = (question: string): Promise<never> => Promise.reject(new Error(`nobody answers: ${question}`))
+const openStore = (): Store => simulatedStore(estate)
+const { hosts } = playbook.topology
+return { hosts, connect, facts, secret, file, ask, clock, redact: createRedact(), openStore }
+}
+
+/** Runs a drill on simulated hosts that match the playbook. Needs no real hosts or secrets. */
 export async function rehearseDrill(job: DrillPart): Promise<DrillOutcome> {
-  const { playbook } = job.of
-  const { estate } = await simulatedHosts(playbook, playbook)
-  const stage = stageFor(playbook, estate)
-  const clock = virtualClock(estate.clockMs)
-  const connect = connectTwin(estate, stage.models, clock)
-  const { hosts } = playbook.topology
-  const { facts, secret, file } = stage
-  const ask = (question: string): Promise<never> => Promise.reject(new Error(`nobody answers: ${question}`))
-  const redact = createRedact()
-  const openStore = (): Store => simulatedStore(estate)
-  const world: World = { hosts, connect, facts, secret, file, ask, clock, redact, openStore }
-  return runLiveDrill(job, world, openSessions(hosts, connect), 'pretended')
+const { playbook } = job.of
+const { estate } = await simulatedHosts(playbook, playbook)
+const world = createSimulatedWorld(playbook, estate)
+return runLiveDrill(job, world, openSessions(world.hosts, world.connect), 'pretended')
 }

@@ -7,24 +7,24 @@ import { freshFolder } from '../workflow/runs/runFolder.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import { packageVersion } from '../workflow/terminal/package.ts'
 
-/** What a drill needs beside its journal to be gone on with, and reported. Nothing in it is secret. */
+/** Contents of drill.json: the data besides the journal that resuming and reporting need. Contains no secrets. */
 export interface DrillRecord {
   readonly format: 'runbook.drill-run/1'
   readonly id: string
   readonly tool: string
   readonly drill: Drill
   readonly identity: DrillIdentity
-  /** Absolute paths of the drill's file and of the playbook. */
+  /** Absolute path of the drill file. `playbook` is absolute too. */
   readonly file: string
   readonly playbook: string
   readonly commit?: string
-  /** Values that the playbook was given, as 'NAME=VALUE'. */
+  /** Input values passed to the playbook, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
-  /** For the picture of the cluster in the report. */
+  /** Used to draw the cluster diagram in the report. */
   readonly hosts: Plan['hosts']
 }
 
-/** One drill's folder: drill.json, journal.jsonl, the plans of its phases, its report. */
+/** The folder of one drill run, with drill.json, journal.jsonl, the phase plans and the reports. */
 export interface DrillFolder {
   readonly id: string
   readonly folder: string
@@ -37,7 +37,6 @@ export interface KeptDrill {
   readonly past: Past
 }
 
-/** A folder for a new drill, with what going on with it needs. */
 export function newDrill(
   drillsDir: string,
   record: Omit<DrillRecord, 'format' | 'id' | 'tool'>,
@@ -53,7 +52,7 @@ export function newDrill(
   return at(drillsDir, id)
 }
 
-/** All drills here, the newest last. @throws Quit when the folder cannot be read */
+/** Returns the ids, oldest first. @throws Quit if the folder cannot be read */
 export function drillIds(drillsDir: string): readonly string[] {
   if (!existsSync(drillsDir)) return []
   try {
@@ -65,24 +64,24 @@ export function drillIds(drillsDir: string): readonly string[] {
   }
 }
 
-/** The drill of that id, else the newest one. @throws Quit when there is none, or its files cannot be read */
+/** Reads the drill with this id, or the newest drill. @throws Quit if it is missing or unreadable */
 export function keptDrill(drillsDir: string, id: string | undefined): KeptDrill {
   const ids = drillIds(drillsDir)
   const chosen = id ?? ids.at(-1)
   if (chosen === undefined)
-    throw new Quit('usage', `there is no drill in ${drillsDir}`, 'runbook drill run FILE begins one')
+    throw new Quit('usage', `there is no drill in ${drillsDir}`, 'start one with: runbook drill run FILE')
   if (!ids.includes(chosen))
     throw new Quit(
       'usage',
       `there is no drill '${chosen}' in ${drillsDir}`,
       ids.length === 0 ? undefined : `drills, the newest first: ${ids.slice(-5).reverse().join(', ')}`,
     )
-  const place = at(drillsDir, chosen)
+  const location = at(drillsDir, chosen)
   try {
-    const record = JSON.parse(readFileSync(join(place.folder, 'drill.json'), 'utf8')) as DrillRecord
-    // oxlint-disable-next-line typescript/no-unnecessary-condition -- it comes from a file
-    if (record.format !== 'runbook.drill-run/1') throw new Error('it is no drill of this version')
-    return { at: place, record, past: readJournal(place.journal) }
+    const record = JSON.parse(readFileSync(join(location.folder, 'drill.json'), 'utf8')) as DrillRecord
+    // oxlint-disable-next-line typescript/no-unnecessary-condition -- the value was read from a file and is not validated
+    if (record.format !== 'runbook.drill-run/1') throw new Error('drill.json has a format that this version does not know')
+    return { at: location, record, past: readJournal(location.journal) }
   } catch (error) {
     throw new Quit(
       'refused',
@@ -92,26 +91,25 @@ export function keptDrill(drillsDir: string, id: string | undefined): KeptDrill 
   }
 }
 
-/** Every drill that can be read, the oldest first; one that cannot is left out and told. */
-export function allDrills(drillsDir: string, tell: (text: string) => void): readonly KeptDrill[] {
-  const orTold = <T>(read: () => readonly T[]): readonly T[] => {
+/** Reads all drills, oldest first. Unreadable drills are skipped with a warning. */
+export function allDrills(drillsDir: string, warn: (text: string) => void): readonly KeptDrill[] {
+  const readOrWarn = <T>(read: () => readonly T[]): readonly T[] => {
     try {
       return read()
     } catch (error) {
-      tell(`${(error as Error).message}\n`)
+      warn(`${(error as Error).message}\n`)
       return []
     }
   }
-  return orTold(() => drillIds(drillsDir)).flatMap(id => orTold(() => [keptDrill(drillsDir, id)]))
+  return readOrWarn(() => drillIds(drillsDir)).flatMap(id => readOrWarn(() => [keptDrill(drillsDir, id)]))
 }
 
-/** The plan that a phase began with; undefined before it did. */
 export function keptPlan({ folder }: DrillFolder, phase: string): Plan | undefined {
   const path = join(folder, `${phase}.plan.json`)
   return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Plan) : undefined
 }
 
-/** Keeps the plan of a phase beside the journal; a phase that begins anew with another plan keeps that one. */
+/** Saves a phase's plan next to the journal, replacing any earlier plan of that phase. */
 export function keepPlan({ folder }: DrillFolder, phase: string, plan: Plan): void {
   writeFileSync(join(folder, `${phase}.plan.json`), `${JSON.stringify(plan, null, 1)}\n`, {
     mode: 0o600,
@@ -119,7 +117,6 @@ export function keepPlan({ folder }: DrillFolder, phase: string, plan: Plan): vo
   })
 }
 
-/** Takes the folder of a drill away that never began. */
 export function discardDrill({ folder, journal }: DrillFolder): void {
   if (!existsSync(journal) || statSync(journal).size === 0) rmSync(folder, { recursive: true, force: true })
 }

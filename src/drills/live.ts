@@ -14,17 +14,18 @@ import { factsOf } from '../workflow/reach/connect.ts'
 import { type DrillPart, runLiveDrill } from './carry.ts'
 import { usesBackups } from './load.ts'
 
-/** As often as in `conduct`: well within the time after which a holder counts as gone. */
+/** Interval for renewing the host locks. Well below the time after which a lock counts as abandoned. */
 const BEAT_MS = 20_000
 
 /**
- * On real hosts, all of them held for as long as the drill takes. Hosts that a fault has taken away from us are held by their lease.
- * @throws Quit when somebody else has one, or one cannot be asked at the beginning
+ * Runs a drill on real hosts and locks them for its duration. A host that a fault makes unreachable stays locked
+ * through its lease.
+ * @throws Quit if a host is locked by another run, or is unreachable at the start
  */
 export async function liveDrill(
   job: DrillPart & {
     readonly lockTimeout?: string
-    /** Called once nobody else can be at the drill. @throws Quit when it is not to begin */
+    /** Called once all hosts are locked. May throw Quit to prevent the drill from starting. */
     readonly onHeld: () => void
   },
   io: Io,
@@ -32,18 +33,18 @@ export async function liveDrill(
   const { playbook, drill } = job.of
   const stores = usesBackups(drill) ? playbook.topology.backup : undefined
   const { world: base, sessions, seen } = await readHosts(playbook, products, 'change', io, undefined, stores)
-  // Recipes may ask what an apply does not.
-  const world = { ...base, facts: factsOf([...recipes.flatMap(one => one.products([])), ...products]) }
+  // Recovery recipes may need facts that a normal apply does not.
+  const world = { ...base, facts: factsOf([...recipes.flatMap(recipe => recipe.products([])), ...products]) }
   try {
-    const silent = [...seen.unreachable.keys()]
-    if (silent.length > 0 && job.past.length === 0)
+    const unreachable = [...seen.unreachable.keys()]
+    if (unreachable.length > 0 && job.past.length === 0)
       throw new Quit(
         'unreachable',
-        `${silent.join(', ')} cannot be asked`,
-        'a drill begins with all of its hosts; nothing was done',
+        `${unreachable.join(', ')} cannot be reached`,
+        'all hosts must be reachable when a drill starts; nothing was done',
       )
     const plan = compile(playbook.topology, playbook.digest, products, seen.facts)
-    const scope = usedHosts(playbook.topology).filter(host => !silent.includes(host))
+    const scope = usedHosts(playbook.topology).filter(host => !unreachable.includes(host))
     const held = await lockHosts(scope, plan, sessions, {
       run: job.id,
       drill: true,
@@ -51,22 +52,22 @@ export async function liveDrill(
       lockTimeoutSeconds: secondsOf(job.lockTimeout ?? '0s', '--lock-timeout'),
       io,
     })
-    const lost = new AbortController()
-    const beat = setInterval(() => {
+    const lockLost = new AbortController()
+    const heartbeat = setInterval(() => {
       held.lease.beat().then(
         host => {
           if (host === undefined) return
-          io.err(`${host} was taken by somebody else: the drill stops\n`)
-          lost.abort()
+          io.err(`another run has taken over the lock on ${host}, so the drill stops\n`)
+          lockLost.abort()
         },
         () => undefined,
       )
     }, BEAT_MS)
-    beat.unref()
+    heartbeat.unref()
     let code: number = exits.bug
     try {
       job.onHeld()
-      const signal = AbortSignal.any([job.signal, lost.signal])
+      const signal = AbortSignal.any([job.signal, lockLost.signal])
       const outcome = await runLiveDrill(
         { ...job, signal, continued: held.lease.continued },
         world,
@@ -78,7 +79,7 @@ export async function liveDrill(
       if (error instanceof Quit) code = exits[error.exit]
       throw error
     } finally {
-      clearInterval(beat)
+      clearInterval(heartbeat)
       const result = Object.entries(exits).find(([, number]) => number === code)?.[0] ?? String(code)
       await unlockHosts(held, 'released', `drill ${drill.name}: ${result}`, io)
     }

@@ -11,9 +11,9 @@ import type { Io } from '../workflow/terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../workflow/reach/load.ts'
 import { specOf } from '../workflow/backups.ts'
 
-/** A drill without errors, with the playbook of the cluster that it is for. */
+/** A validated drill, together with the playbook of the cluster that it tests. */
 export interface ValidDrill {
-  /** As it was named on the command line. */
+  /** The path as given on the command line. */
   readonly file: string
   readonly path: string
   readonly drill: Drill
@@ -21,10 +21,10 @@ export interface ValidDrill {
   readonly playbook: ValidPlaybook
 }
 
-/** What `recover` and `failback` may name. */
+/** Recipe names that `recover` and `failback` phases may use. */
 export const recipeNames: readonly string[] = ['apply', 'undo', ...recipes.map(({ name }) => name)]
 
-/** Whether a drill makes a set of backups or restores one. */
+/** True if the drill creates or restores a backup. */
 export function usesBackups({ phases }: Drill): boolean {
   return phases.some(
     phase => phase.kind === 'backup' || ('recipe' in phase && recipeNamed(phase.recipe)?.restores === true),
@@ -32,36 +32,36 @@ export function usesBackups({ phases }: Drill): boolean {
 }
 
 /**
- * Reads a drill and its playbook.
- * @param mode in place of the file's own
- * @throws Quit after printing every problem, when there are errors
+ * Reads and validates a drill file and its playbook.
+ * @param mode overrides the mode in the file
+ * @throws Quit if there are errors, after printing all problems
  */
 export async function loadValidDrill(file: string, io: Io, mode?: string): Promise<ValidDrill> {
   const path = resolve(io.cwd, file)
-  const read = loadDrill(path)
-  const show = (diagnostics: typeof read.diagnostics): void => {
+  const parsed = loadDrill(path)
+  const printAndCheck = (diagnostics: typeof parsed.diagnostics): void => {
     if (diagnostics.length === 0) return
     const named = diagnostics.map(diagnostic => ({ ...diagnostic, file }))
     io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
     if (hasErrors(named)) throw new Quit('invalid', `${file}: ${countLine(named)}; nothing was done`)
   }
-  if (read.file === undefined || hasErrors(read.diagnostics)) {
-    show(read.diagnostics)
-    throw new Quit('invalid', `${file} is no drill; nothing was done`)
+  if (parsed.file === undefined || hasErrors(parsed.diagnostics)) {
+    printAndCheck(parsed.diagnostics)
+    throw new Quit('invalid', `${file} is not a valid drill file; nothing was done`)
   }
-  const playbook = resolve(dirname(path), read.file.cluster)
-  const good = await loadValidPlaybook(playbook, io)
-  rememberValues(path, file, good.set)
-  const { drill, findings } = resolveDrill(read.file, good.topology, recipeNames)
-  show([...read.diagnostics, ...read.place(findings)])
-  if (usesBackups(drill)) specOf(good)
-  if (mode !== undefined && !drillModes.some(one => one === mode))
+  const playbook = resolve(dirname(path), parsed.file.cluster)
+  const validPlaybook = await loadValidPlaybook(playbook, io)
+  rememberValues(path, file, validPlaybook.set)
+  const { drill, findings } = resolveDrill(parsed.file, validPlaybook.topology, recipeNames)
+  printAndCheck([...parsed.diagnostics, ...parsed.place(findings)])
+  if (usesBackups(drill)) specOf(validPlaybook)
+  if (mode !== undefined && !drillModes.some(known => known === mode))
     throw new Quit('usage', `there is no mode '${mode}'`, `one of ${drillModes.join(', ')}`)
   return {
     file,
     path,
     drill: mode === undefined ? drill : { ...drill, mode: mode as DrillMode },
-    identity: { file: read.digest ?? '', playbook: good.digest },
-    playbook: good,
+    identity: { file: parsed.digest ?? '', playbook: validPlaybook.digest },
+    playbook: validPlaybook,
   }
 }

@@ -8,20 +8,20 @@ import type { Io } from '../workflow/terminal/io.ts'
 import { allDrills, type KeptDrill } from './folder.ts'
 import { reportOf } from './reports.ts'
 
-/** Whole days since a drill of that name was last carried out to its end in one of these modes; undefined: never. */
+/** Returns the days since the named drill last completed in one of the given modes, or undefined if it never did. */
 export function daysSince(
   name: string,
   reports: readonly DrillReport[],
-  counted: readonly string[],
+  modes: readonly string[],
   nowMs: number,
 ): number | undefined {
   const last = reports.findLast(
-    one => one.name === name && one.outcome === 'done' && counted.includes(one.mode),
+    report => report.name === name && report.outcome === 'done' && modes.includes(report.mode),
   )
   return last === undefined ? undefined : (nowMs - Date.parse(last.endedAt)) / 86_400_000
 }
 
-/** The reports of drills on these hosts: other clusters may have drills of the same name, and keep them in the same folder. */
+/** Filters by host address, because other clusters may keep drills of the same name in the same folder. */
 export function reportsOn(hosts: Plan['hosts'], drills: readonly KeptDrill[]): readonly DrillReport[] {
   const addresses = new Set(Object.values(hosts).map(({ address }) => address))
   return drills
@@ -29,7 +29,10 @@ export function reportsOn(hosts: Plan['hosts'], drills: readonly KeptDrill[]): r
     .map(reportOf)
 }
 
-/** The drills of a playbook, in the folder `drills` beside it, that were not carried out for real within their cadence; the latest first. */
+/**
+ * Finds the drills in the playbook's `drills` folder that have not run on real hosts within their `cadence`. The most
+ * overdue drill comes first.
+ */
 export function overdueDrills(
   playbook: string,
   hosts: Plan['hosts'],
@@ -38,7 +41,7 @@ export function overdueDrills(
 ): readonly OverdueDrill[] {
   const folder = join(dirname(playbook), 'drills')
   if (!existsSync(folder)) return []
-  const mine = readdirSync(folder)
+  const scheduled = readdirSync(folder)
     .filter(name => /\.ya?ml$/.test(name))
     .sort()
     .flatMap(name => {
@@ -47,9 +50,9 @@ export function overdueDrills(
       if (file?.cadence === undefined || resolve(folder, file.cluster) !== playbook) return []
       return [{ name: file.name, path, everyDays: Number.parseInt(file.cadence, 10) }]
     })
-  if (mine.length === 0) return []
+  if (scheduled.length === 0) return []
   const reports = reportsOn(hosts, allDrills(resolve(io.cwd, drillsDir), io.err))
-  return mine
+  return scheduled
     .flatMap(({ name, path, everyDays }) => {
       const days = daysSince(name, reports, ['isolated', 'live'], io.clock.now())
       if (days !== undefined && days <= everyDays) return []

@@ -16,25 +16,23 @@ import type { ValidPlaybook } from '../workflow/reach/load.ts'
 import { orQuit, productsForSet, specOf, verifiedSet } from '../workflow/backups.ts'
 import { type Survey, survey } from '../workflow/reach/survey.ts'
 
-/** The products of a recipe; those of an apply where it is the playbook that is made true. */
+/** Returns the products that a recovery recipe plans with. For `apply`, returns all products. */
 export function productsOf(recipe: string, lost: readonly HostName[]) {
   return recipeNamed(recipe)?.products(lost) ?? products
 }
 
-/** An empty plan of this playbook, to put steps into. */
 function planWith({ topology, digest }: ValidPlaybook, name: string, steps: readonly Step[]): Plan {
   return {
     format: 'runbook.plan/1',
     name: `${topology.name}: ${name}`,
     from: { playbook: digest, facts: digest },
     hosts: topology.hosts,
-    // A fault takes members away on purpose: no quorum holds it back.
+    // Faults take members down on purpose, so no quorum check may block them.
     quorums: [],
     steps,
   }
 }
 
-/** Undoes faults, and nothing else. */
 export function undoPlanOf(
   playbook: ValidPlaybook,
   faults: readonly { readonly fault: string; readonly host: HostName }[],
@@ -45,9 +43,9 @@ export function undoPlanOf(
 }
 
 /**
- * The plan of a phase for what is there now. A fault's is the same whatever is there; a recovery's is that of its recipe, as `runbook
- * recover` makes it.
- * @throws Error when hosts that are needed cannot be asked, or the recipe says that it is for something else
+ * Builds the plan of a phase. Fault plans do not depend on host state. Recovery plans come from their recipe, as in
+ * `runbook recover`.
+ * @throws Error if a required host is unreachable or the recipe does not apply
  */
 export async function phasePlan(
   playbook: ValidPlaybook,
@@ -69,23 +67,22 @@ export async function phasePlan(
   if (phase.kind !== 'recover' && phase.kind !== 'failback')
     throw new Error(`the phase ${phase.id} has no plan`)
   const { recipe, hosts: lost } = phase
-  const look = async (of: readonly Product[], but?: string): Promise<PhasePlan> => {
-    const made = await planFor(playbook, phase, `the recipe ${recipe}`, of, lost, world, sessions, but)
-    const faults = await faultsOn(leftBehind(made.plan, topology), world, sessions)
-    return { ...made, plan: givingUp(made.plan, topology, faults) }
+  const planRecovery = async (involved: readonly Product[], ignoredCode?: string): Promise<PhasePlan> => {
+    const planned = await planFor(playbook, phase, `the recipe ${recipe}`, involved, lost, world, sessions, ignoredCode)
+    const faults = await faultsOn(leftBehind(planned.plan, topology), world, sessions)
+    return { ...planned, plan: givingUp(planned.plan, topology, faults) }
   }
   const of = productsOf(recipe, lost)
-  if (recipeNamed(recipe)?.restores !== true) return look(of)
-  // That it is lost is looked at first, as `recover` does; then the set is read whole.
-  await look(of, 'RB0866')
+  if (recipeNamed(recipe)?.restores !== true) return planRecovery(of)
+  // Like `runbook recover`, confirm that the data is lost before reading the whole backup.
+  await planRecovery(of, 'RB0866')
   const spec = specOf(playbook)
   const store = world.openStore?.(spec.store, sessions)
-  if (store === undefined) throw new Error('there is no store here')
-  const own = (await orQuit(store.folders())).find(name => name === drillId)
-  return look(restoreProducts(await verifiedSet({ store, spec, secret: world.secret, playbook }, own)))
+  if (store === undefined) throw new Error('no backup store is available')
+  const ownBackup = (await orQuit(store.folders())).find(name => name === drillId)
+  return planRecovery(restoreProducts(await verifiedSet({ store, spec, secret: world.secret, playbook }, ownBackup)))
 }
 
-/** Faults that are on, as far as these hosts answer. */
 async function faultsOn(
   hosts: readonly HostName[],
   world: World,
@@ -101,44 +98,47 @@ async function faultsOn(
 }
 
 /**
- * What is said for some seconds after a loss, while hosts still tell of the time before it: a swarm believes in its leader, a database in its
- * members, and the node of a host that lost its data looks alive.
+ * Findings that can appear for a few seconds after a failure, while hosts still report stale state. For example, a
+ * swarm still lists its old leader, or a wiped node still looks alive.
  */
 const ofBefore = ['RB0862', 'RB0828']
 const showsWithinMs = 120_000
 const lookAgainMs = 5_000
 
-/** @param but a finding that is no reason against it @throws Error when a host cannot be asked, or a rule says no */
+/**
+ * @param ignoredCode a finding that does not block the plan
+ * @throws Error if a host is unreachable or a rule reports an error
+ */
 async function planFor(
   { topology, digest }: ValidPlaybook,
   phase: Phase,
-  what: string,
-  of: readonly Product[],
+  subject: string,
+  involved: readonly Product[],
   lost: readonly HostName[],
   world: World,
   sessions: Sessions,
-  but?: string,
+  ignoredCode?: string,
 ): Promise<PhasePlan> {
-  const look = async (): Promise<Survey> =>
-    leaveOut(await survey(topology, digest, of, world, sessions, lost), lost)
-  const fits = ({ findings }: Survey): boolean => !findings.some(({ code }) => ofBefore.includes(code))
-  let seen = await look()
+  const runSurvey = async (): Promise<Survey> =>
+    leaveOut(await survey(topology, digest, involved, world, sessions, lost), lost)
+  const isSettled = ({ findings }: Survey): boolean => !findings.some(({ code }) => ofBefore.includes(code))
+  let surveyed = await runSurvey()
   const untilMs = passedMs(world.clock) + showsWithinMs
-  while (!fits(seen) && passedMs(world.clock) < untilMs) {
+  while (!isSettled(surveyed) && passedMs(world.clock) < untilMs) {
     await world.clock.sleep(lookAgainMs)
-    seen = await look()
+    surveyed = await runSurvey()
   }
-  const silent = [...seen.unreachable.keys()].filter(host => !lost.includes(host))
-  if (silent.length > 0)
+  const unreachable = [...surveyed.unreachable.keys()].filter(host => !lost.includes(host))
+  if (unreachable.length > 0)
     throw new Error(
-      `${silent.join(', ')} cannot be asked; hosts that are gone stand at 'on' of the phase ${phase.id}`,
+      `${unreachable.join(', ')} cannot be reached; list lost hosts under 'on' of the phase ${phase.id}`,
     )
-  const errors = seen.findings.filter(({ severity, code }) => severity === 'error' && code !== but)
+  const errors = surveyed.findings.filter(({ severity, code }) => severity === 'error' && code !== ignoredCode)
   if (errors.length > 0)
-    throw new Error(`${what} says no: ${errors.map(one => `${one.code} ${one.message}`).join('; ')}`)
-  return { plan: seen.plan, observed: { facts: seen.facts, refs: seen.refs }, faults: [] }
+    throw new Error(`${subject} is refused: ${errors.map(finding => `${finding.code} ${finding.message}`).join('; ')}`)
+  return { plan: surveyed.plan, observed: { facts: surveyed.facts, refs: surveyed.refs }, faults: [] }
 }
 
-function faultOf(is: unknown): string {
-  return typeof is === 'object' && is !== null ? (Object.keys(is)[0] ?? '') : ''
+function faultOf(expected: unknown): string {
+  return typeof expected === 'object' && expected !== null ? (Object.keys(expected)[0] ?? '') : ''
 }

@@ -11,7 +11,7 @@ import type { Event } from '../run/event.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import { type DrillFolder, drillIds, keptDrill, type KeptDrill } from './folder.ts'
 
-/** Every form of a report: the end of its file's name, and how it is made. */
+/** The file name and renderer of each report format. */
 const forms = {
   json: ['report.json', (report: DrillReport) => `${visibleJson(JSON.stringify(report, null, 1))}\n`],
   md: ['report.md', seen(drillMarkdown)],
@@ -20,40 +20,39 @@ const forms = {
   csv: ['report.csv', seen(drillCsv)],
   chaostoolkit: ['chaostoolkit.json', seen(drillChaos)],
 } as const satisfies {
-  readonly [form: string]: readonly [string, (report: DrillReport, events: readonly Event[]) => string]
+  readonly [format: string]: readonly [string, (report: DrillReport, events: readonly Event[]) => string]
 }
 export type ReportForm = keyof typeof forms
 
 type Draw = (report: DrillReport, events: readonly Event[]) => string
 
-/** For people: names of a drill file can hide nothing. */
-function seen(draw: Draw): Draw {
-  return (report, events) => draw(visibleInside(report), visibleInside(events))
+/** Wraps a renderer so that invisible characters in names from the drill file are shown as escapes. */
+function seen(render: Draw): Draw {
+  return (report, events) => render(visibleInside(report), visibleInside(events))
 }
 
-/** The report of a drill that was kept, with the one of the same name before it. */
+/** Builds the report of a saved drill, with a reference to the previous run of the same drill. */
 export function reportOf({ at, record, past }: KeptDrill): DrillReport {
   const journal = createHash('sha256').update(readFileSync(at.journal).subarray(0, past.bytes)).digest('hex')
-  const before = drillIds(dirname(at.folder)).filter(id => id < at.id && id.includes(record.drill.name))
+  const earlierIds = drillIds(dirname(at.folder)).filter(id => id < at.id && id.includes(record.drill.name))
   const { note } = past
-  return drillReport({ ...record, journal, ...(note !== undefined && { note }) }, past.events, before.at(-1))
+  return drillReport({ ...record, journal, ...(note !== undefined && { note }) }, past.events, earlierIds.at(-1))
 }
 
-/** One form of it. */
-export function formOf(kept: KeptDrill, form: ReportForm): string {
-  return forms[form][1](reportOf(kept), kept.past.events)
+export function formOf(saved: KeptDrill, format: ReportForm): string {
+  return forms[format][1](reportOf(saved), saved.past.events)
 }
 
-/** Writes every form beside the journal. */
+/** Writes the report in every format into the drill's folder. */
 export function writeReports(
   { folder, id }: DrillFolder,
   io: Pick<Io, 'outPaint'>,
 ): { readonly files: readonly string[]; readonly summary: string } {
-  const kept = keptDrill(dirname(folder), id)
-  const report = reportOf(kept)
-  const files = Object.values(forms).map(([name, make]) => {
+  const saved = keptDrill(dirname(folder), id)
+  const report = reportOf(saved)
+  const files = Object.values(forms).map(([name, render]) => {
     const path = join(folder, name)
-    writeFileSync(path, make(report, kept.past.events), { mode: 0o600 })
+    writeFileSync(path, render(report, saved.past.events), { mode: 0o600 })
     return path
   })
   return { files, summary: drillText(report, io.outPaint) }

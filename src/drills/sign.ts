@@ -7,48 +7,48 @@ import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import type { DrillFolder } from './folder.ts'
 
-/** What a signature is good for: it can be used for nothing else that SSH keys sign. */
+/** SSH signature namespace. It prevents a drill signature from being reused for any other purpose. */
 const NAMESPACE = 'runbook-drill'
 const MANIFEST = 'manifest.sha256'
 
-/** Signs the sha256 of every file of the drill, in the form of sha256sum, so that anybody can check it without runbook. */
-export function signReport(at: DrillFolder, key: string, io: Io): number {
-  const text = manifestOf(at)
+/** Signs a manifest of the drill's files. The manifest uses the sha256sum format, so it can be checked without runbook. */
+export function signReport(drill: DrillFolder, key: string, io: Io): number {
+  const text = manifestOf(drill)
   const signature = signText(text, key, NAMESPACE, io)
-  const [manifest, signed] = [join(at.folder, MANIFEST), join(at.folder, `${MANIFEST}.sig`)]
+  const [manifest, signaturePath] = [join(drill.folder, MANIFEST), join(drill.folder, `${MANIFEST}.sig`)]
   writeFileSync(manifest, text)
-  writeFileSync(signed, signature)
-  io.out(`signed: ${signed}\n`)
+  writeFileSync(signaturePath, signature)
+  io.out(`signed: ${signaturePath}\n`)
   io.err(
-    `check it without runbook: cd ${at.folder} && sha256sum -c ${MANIFEST} && ssh-keygen -Y verify -f ALLOWED_SIGNERS -I WHO -n ${NAMESPACE} -s ${MANIFEST}.sig < ${MANIFEST}\n`,
+    `check it without runbook: cd ${drill.folder} && sha256sum -c ${MANIFEST} && ssh-keygen -Y verify -f ALLOWED_SIGNERS -I WHO -n ${NAMESPACE} -s ${MANIFEST}.sig < ${MANIFEST}\n`,
   )
   return exits.ok
 }
 
-/** @param allowed a file of allowed signers, as `ssh-keygen -Y verify` takes it */
-export function verifyReport(at: DrillFolder, allowed: string, io: Io): number {
-  const [manifest, signed] = [join(at.folder, MANIFEST), join(at.folder, `${MANIFEST}.sig`)]
-  if (!existsSync(manifest) || !existsSync(signed))
-    throw new Quit('refused', `${at.id} is not signed`, `runbook drill report ${at.id} --sign --key KEY`)
+/** @param allowed path of an allowed-signers file for `ssh-keygen -Y verify` */
+export function verifyReport(drill: DrillFolder, allowed: string, io: Io): number {
+  const [manifest, signaturePath] = [join(drill.folder, MANIFEST), join(drill.folder, `${MANIFEST}.sig`)]
+  if (!existsSync(manifest) || !existsSync(signaturePath))
+    throw new Quit('refused', `${drill.id} is not signed`, `runbook drill report ${drill.id} --sign --key KEY`)
   const text = readFileSync(manifest, 'utf8')
   const list = resolve(io.cwd, allowed)
-  const who = sshKeygen(['-Y', 'find-principals', '-f', list, '-s', signed], '')
-  const [name] = who.stdout.trim().split('\n')
-  if (!who.ok || name === undefined || name === '')
-    throw new Quit('refused', `nobody in ${allowed} has signed ${at.id}`)
-  const words = ['-Y', 'verify', '-f', list, '-I', name, '-n', NAMESPACE, '-s', signed]
-  if (!sshKeygen(words, text).ok)
+  const principals = sshKeygen(['-Y', 'find-principals', '-f', list, '-s', signaturePath], '')
+  const [name] = principals.stdout.trim().split('\n')
+  if (!principals.ok || name === undefined || name === '')
+    throw new Quit('refused', `nobody in ${allowed} has signed ${drill.id}`)
+  const verifyArgs = ['-Y', 'verify', '-f', list, '-I', name, '-n', NAMESPACE, '-s', signaturePath]
+  if (!sshKeygen(verifyArgs, text).ok)
     throw new Quit(
       'refused',
-      `the signature of ${at.id} is not good`,
+      `the signature of ${drill.id} is not valid`,
       'the manifest was changed after it was signed',
     )
-  const now = manifestOf(at)
-  if (now !== text) {
-    const changed = text.split('\n').filter(line => !now.includes(line))
-    throw new Quit('refused', `${at.id} was changed after ${name} signed it:\n${changed.join('\n')}`)
+  const currentManifest = manifestOf(drill)
+  if (currentManifest !== text) {
+    const changed = text.split('\n').filter(line => !currentManifest.includes(line))
+    throw new Quit('refused', `${drill.id} was changed after ${name} signed it:\n${changed.join('\n')}`)
   }
-  io.out(`${at.id}: signed by ${name}, nothing was changed since\n`)
+  io.out(`${drill.id}: signed by ${name}, nothing was changed since\n`)
   return exits.ok
 }
 

@@ -5,15 +5,18 @@ import { toUtf8 } from '../plan/encoding.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { DrillReport } from './report/report.ts'
 
-/** What is signed and how it is packed [github.com/in-toto/attestation, github.com/secure-systems-lab/dsse]. */
+/** Type identifiers from github.com/in-toto/attestation and github.com/secure-systems-lab/dsse. */
 const STATEMENT = 'https://in-toto.io/Statement/v1'
 const PREDICATE = 'https://in-toto.io/attestation/test-result/v0.1'
 const PAYLOAD_TYPE = 'application/vnd.in-toto+json'
 
-/** A drill as a test result: its objectives are the tests. One that could not be told is a warning, never a pass. */
+/**
+ * Describes a drill as an in-toto test result with one test per objective. An unknown result is a warning, never a
+ * pass.
+ */
 export function statementOf(report: DrillReport, json: string): object {
-  const named = (met: boolean | null): readonly string[] =>
-    report.objectives.filter(one => one.met === met).map(one => one.objective)
+  const objectivesWith = (met: boolean | null): readonly string[] =>
+    report.objectives.filter(result => result.met === met).map(result => result.objective)
   const result = report.passed === null ? 'WARNED' : report.passed ? 'PASSED' : 'FAILED'
   const records = recordsOf(report)
   return {
@@ -36,14 +39,14 @@ export function statementOf(report: DrillReport, json: string): object {
         },
         { name: 'playbook', digest: { sha256: report.playbook } },
       ],
-      passedTests: named(true),
-      warnedTests: named(null),
-      failedTests: named(false),
+      passedTests: objectivesWith(true),
+      warnedTests: objectivesWith(null),
+      failedTests: objectivesWith(false),
     },
   }
 }
 
-/** The statement in an envelope, signed with a private key in PEM. @throws Quit when that is none */
+/** @throws Quit if `keyFile` is not a readable private key in PEM format */
 export function envelopeOf(statement: object, keyFile: string): string {
   const key = keyIn(keyFile)
   const body = Buffer.from(JSON.stringify(statement))
@@ -72,8 +75,8 @@ function keyIn(file: string): KeyObject {
   } catch (error) {
     throw new Quit(
       'usage',
-      `${file} is no private key in PEM that can be read: ${error instanceof Error ? error.message : String(error)}`,
-      'openssl genpkey -algorithm ed25519 -out drill.pem makes one; SSH keys sign with --sign',
+      `${file} is not a readable private key in PEM format: ${error instanceof Error ? error.message : String(error)}`,
+      'create a key with `openssl genpkey -algorithm ed25519 -out drill.pem`, or use --sign to sign with an SSH key',
     )
   }
 }

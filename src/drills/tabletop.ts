@@ -4,7 +4,7 @@ import { Unanswered } from './engine/stage.ts'
 import { answerTo } from './answers.ts'
 import type { DrillPart } from './carry.ts'
 
-/** People talk it through: every phase is a question, no host is touched, and what they say is on record. */
+/** Runs a drill as a discussion: each phase is a question whose answer is recorded. No host is contacted. */
 export async function tabletopDrill({ of, id, answers, emit, signal, io }: DrillPart): Promise<DrillOutcome> {
   const { drill, identity } = of
   const record = (event: DrillEvent): void => {

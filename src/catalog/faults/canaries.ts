@@ -6,19 +6,18 @@ import { login } from '../dtr/facts.ts'
 import { testerOf } from '../registry/facts.ts'
 import { canaryScript, openCanaryScript } from './canaryScript.ts'
 
-/** Where canaries push to: a repository of their own. */
 const NAME = 'runbook-drill'
 const TIMEOUT_SECONDS = 40
 
-/** How clients use a registry: as whom, and with which script. */
+/** Settings of the canary, a test client that pushes to and pulls from the registry during a drill. */
 interface Client {
   readonly script: string
-  /** The script's name, which the twin goes by. */
+  /** The script's `$0`, by which simulated hosts recognise the command. */
   readonly named: string
   readonly registry: string
   readonly repository: string
   readonly login: Value
-  /** The token server, where it is another than the registry. */
+  /** URL of the token server, if it is separate from the registry. */
   readonly realm?: string
 }
 
@@ -43,15 +42,15 @@ function clientOf({ ucp, dtr, registry }: Topology): Client | undefined {
   }
 }
 
-/** The canaries of a registry, run on a host of the playbook. Undefined where the playbook has no registry. */
+/** Builds the test pushes and pulls that run on host `from`. Returns undefined if the playbook has no registry. */
 export function canariesOf(topology: Topology, from: HostName): Canaries | undefined {
   const client = clientOf(topology)
   if (!client) return undefined
   const { script, named, registry, repository } = client
-  const line = (verb: string, what: string, ...more: readonly string[]): CanaryLine => ({
+  const buildCommand = (verb: string, target: string, ...extraArgs: readonly string[]): CanaryLine => ({
     host: from,
     command: {
-      argv: ['sh', '-c', script, named, verb, registry, repository, what, ...more],
+      argv: ['sh', '-c', script, named, verb, registry, repository, target, ...extraArgs],
       stdin: client.login,
       ...(client.realm !== undefined && { env: { REALM: client.realm } }),
     },
@@ -59,20 +58,20 @@ export function canariesOf(topology: Topology, from: HostName): Canaries | undef
     read,
   })
   return {
-    prepare: line('prepare', '-'),
-    pull: digest => line('pull', digest),
-    push: tag => line('push', tag),
-    metadata: name => line('make', name),
-    find: (tag, digest) => line('find', tag, digest),
-    findMetadata: name => line('have', name),
+    prepare: buildCommand('prepare', '-'),
+    pull: digest => buildCommand('pull', digest),
+    push: tag => buildCommand('push', tag),
+    metadata: name => buildCommand('make', name),
+    find: (tag, digest) => buildCommand('find', tag, digest),
+    findMetadata: name => buildCommand('have', name),
   }
 }
 
-/** Exit 3 is the registry's own word for "it is not there"; anything else that is not 0 says nothing about it. */
+/** Exit code 3 with `absent` means that the registry confirmed the item is missing. Other failures are inconclusive. */
 function read({ code, stdout, stderr }: Exit): CanarySeen {
   const digest = /^digest (sha256:[0-9a-f]{64})$/m.exec(stdout)?.[1]
   if (code === 0) return { ok: true, ...(digest !== undefined && { digest }) }
   if (code === 3 && stdout.includes('absent')) return { ok: false, detail: 'absent' }
-  const said = stderr.trim().split('\n').at(-1) ?? ''
-  return { ok: false, detail: said === '' ? `exit ${String(code ?? 'unknown')}` : said.slice(0, 200) }
+  const lastErrorLine = stderr.trim().split('\n').at(-1) ?? ''
+  return { ok: false, detail: lastErrorLine === '' ? `exit ${String(code ?? 'unknown')}` : lastErrorLine.slice(0, 200) }
 }

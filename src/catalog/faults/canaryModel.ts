@@ -8,10 +8,10 @@ import { exit } from '../os/model.ts'
 import { osOf } from '../os/bareHost.ts'
 import { GIVES_UP_MS, memberReached, TAKES_MS } from './clientWay.ts'
 
-/** A registry that cannot write a manifest for want of space says so from here on. */
+/** With less free disk space than this, the simulated registry rejects pushes. */
 const FULL_BELOW_MB = 100
 
-/** What a client of the twin's registry sees, through its balancer. Words as in `canaryScript`. */
+/** Simulates `canaryScript` (same arguments) against DTR behind its load balancer. */
 export function canary(
   estate: Estate,
   host: string,
@@ -38,34 +38,34 @@ const refused = (registry: string): Exit => exit(7, '', `curl: (7) Failed to con
 
 function answer(estate: Estate, { verb, registry, repository, what, digest, config }: Try): Exit {
   const dtr = twinDtr(estate)
-  const front = frontOf(estate)
-  if (!dtr || front === undefined || plainName(dtr.externalHost) !== registry) return refused(registry)
+  const replicaId = frontOf(estate)
+  if (!dtr || replicaId === undefined || plainName(dtr.externalHost) !== registry) return refused(registry)
   if (!isAdmin(estate, config)) return exit(22, '', 'status 401\n')
-  const space = repository.split('/')[0] ?? ''
-  const full = verb === 'make' || verb === 'have' ? `${space}/${what}` : repository
+  const namespace = repository.split('/')[0] ?? ''
+  const fullName = verb === 'make' || verb === 'have' ? `${namespace}/${what}` : repository
   switch (verb) {
     case 'prepare':
     case 'make':
-      if (!dtr.repositories.includes(full)) dtr.repositories.push(full)
+      if (!dtr.repositories.includes(fullName)) dtr.repositories.push(fullName)
       return exit(0)
     case 'have':
-      return dtr.repositories.includes(full) ? exit(0) : exit(3, 'absent\n')
+      return dtr.repositories.includes(fullName) ? exit(0) : exit(3, 'absent\n')
     case 'push': {
-      const at = dtr.members[front]?.host ?? ''
-      if (osOf(estate, at).freeDiskMb < FULL_BELOW_MB) return exit(22, '', 'status 500\n')
-      const made = `sha256:${createHash('sha256').update(`${repository}:${what}`).digest('hex')}`
-      dtr.tags[`${repository}:${what}`] = { digest: made, stores: [storeName(estate, dtr, front)] }
-      return exit(0, `digest ${made}\n`)
+      const replicaHost = dtr.members[replicaId]?.host ?? ''
+      if (osOf(estate, replicaHost).freeDiskMb < FULL_BELOW_MB) return exit(22, '', 'status 500\n')
+      const pushedDigest = `sha256:${createHash('sha256').update(`${repository}:${what}`).digest('hex')}`
+      dtr.tags[`${repository}:${what}`] = { digest: pushedDigest, stores: [storeName(estate, dtr, replicaId)] }
+      return exit(0, `digest ${pushedDigest}\n`)
     }
     case 'pull': {
-      const found = Object.entries(dtr.tags).find(
-        ([tag, one]) => tag.startsWith(`${repository}:`) && one.digest === what,
+      const image = Object.entries(dtr.tags).find(
+        ([tag, entry]) => tag.startsWith(`${repository}:`) && entry.digest === what,
       )?.[1]
-      return comes(estate, dtr, front, found) ? exit(0, `digest ${what}\n`) : exit(22, '', 'status 404\n')
+      return comes(estate, dtr, replicaId, image) ? exit(0, `digest ${what}\n`) : exit(22, '', 'status 404\n')
     }
     case 'find': {
-      const found = dtr.tags[`${repository}:${what}`]
-      return found?.digest === digest && comes(estate, dtr, front, found)
+      const image = dtr.tags[`${repository}:${what}`]
+      return image?.digest === digest && comes(estate, dtr, replicaId, image)
         ? exit(0, `digest ${digest}\n`)
         : exit(3, 'absent\n')
     }
@@ -73,26 +73,25 @@ function answer(estate: Estate, { verb, registry, repository, what, digest, conf
   return exit(64)
 }
 
-/** Metadata is replicated, blobs are not: they come where the replica reads from the store that they were written to. */
+/** DTR replicates metadata but not blobs, so a replica can only serve blobs that were written to its own store. */
 function comes(
   estate: Estate,
   dtr: TwinDtr,
-  front: string,
-  found: { readonly stores: readonly string[] } | undefined,
+  replicaId: string,
+  image: { readonly stores: readonly string[] } | undefined,
 ): boolean {
-  return found?.stores.includes(storeName(estate, dtr, front)) === true
+  return image?.stores.includes(storeName(estate, dtr, replicaId)) === true
 }
 
-/** The replica that a client gets. */
 function frontOf(estate: Estate): string | undefined {
   const dtr = twinDtr(estate)
   if (!dtr) return undefined
-  const answers = (id: string): boolean => {
-    const one = dtr.members[id]
-    return one !== undefined && pingOf(estate, one.host, one.httpsPort)?.code === 200
+  const isHealthy = (id: string): boolean => {
+    const entry = dtr.members[id]
+    return entry !== undefined && pingOf(estate, entry.host, entry.httpsPort)?.code === 200
   }
   const ids = Object.keys(dtr.members)
-  const hosts = ids.filter(answers).map(id => dtr.members[id]?.host ?? '')
+  const hosts = ids.filter(isHealthy).map(id => dtr.members[id]?.host ?? '')
   const host = memberReached(estate, 'dtr_https', hosts)
-  return ids.find(id => dtr.members[id]?.host === host && answers(id))
+  return ids.find(id => dtr.members[id]?.host === host && isHealthy(id))
 }

@@ -1,10 +1,14 @@
 /**
- * A client of a registry that is as small as can be: under the name that clients use, so through the balancer, with the certificate checked
- * where this host knows the registry's authority. Nothing is kept on the host. Words: VERB REGISTRY REPOSITORY WHAT [DIGEST]; stdin: curl
- * configuration with the login; REALM: the token server, where it is another than the registry. Exit 0: it came. Exit 3 and `absent`: it is not there. Anything else: it could not be had.
- *
- * - prepare: makes the repository. - push TAG: two blobs and a manifest, prints `digest D`. - pull DIGEST: the manifest and every blob
- *   of it, each added up. - find TAG DIGEST: the tag names this digest, and it can be pulled. - make NAME, have NAME: a repository.
+ * Builds a minimal registry client in shell. The client uses the registry's public name, so requests pass through the
+ * load balancer. It verifies the certificate if the host has the registry's CA, and stores nothing on the host.
+ * Arguments: VERB REGISTRY REPOSITORY WHAT [DIGEST]. Stdin: curl configuration with the login. REALM: separate token
+ * server.
+ * Exit codes: 0 success; 3 with `absent` the item is missing; anything else the request failed.
+ * - prepare: creates the repository.
+ * - push TAG: pushes two blobs and a manifest, and prints `digest D`.
+ * - pull DIGEST: pulls the manifest and its blobs, and verifies their checksums.
+ * - find TAG DIGEST: checks that the tag points to the digest and can be pulled.
+ * - make NAME, have NAME: creates a repository, checks that one exists.
  */
 const client = (ownVerbs: string): string => `set -u
 verb=$1 registry=$2 repository=$3 what=$4
@@ -79,7 +83,7 @@ case $verb in
     pull "$5" || { [ $? = 5 ] && { echo absent; exit 3; }; exit 22; } ;;
 esac`
 
-/** DTR makes repositories by an API of its own. */
+/** Canary script for DTR, where repositories must be created through DTR's API. */
 export const canaryScript = client(`repositories=$url/api/v0/repositories
 body() { printf '{"name":"%s","shortDescription":"a canary of runbook drill","visibility":"private"}' "$1"; }
 make() {
@@ -101,7 +105,7 @@ case $verb in
 esac
 `)
 
-/** The open registry makes one for the first image in it. */
+/** Canary script for the open registry, which creates a repository on the first push. */
 export const openCanaryScript = client(`case $verb in
   prepare) command -v curl >/dev/null || { echo 'runbook: curl is not on this host' >&2; exit 4; }; exit 0 ;;
   make) verb=push repository=$space/$what what=made ;;

@@ -3,9 +3,10 @@ import type { Json } from '../../plan/step.ts'
 import { lookScript } from './scripts.ts'
 
 /**
- * Every fault that a host knows of, by id: null when there is none, or `{id: {state, by?}}`. `state` is 'armed' (about to strike), 'on'
- * or 'undone'; `by` says who undid it: 'timer', 'drill', 'stop', 'hand', or 'failed' when it could not be struck whole. `off`: a recovery went
- * on without the host, so that what the fault took away stays away.
+ * Reads the drill faults recorded on a host: null if there are none, else `{id: {state, by?, off?}}`.
+ * - `state`: 'armed' (about to be injected), 'on' or 'undone'.
+ * - `by`: what undid the fault: 'timer', 'drill', 'stop', 'hand', or 'failed' if the injection failed partway.
+ * - `off`: a recovery continued without this host, so its stopped services stay stopped.
  */
 export const faults: Fact = {
   name: 'drill.faults',
@@ -17,12 +18,12 @@ export const faults: Fact = {
   parse(exit) {
     const lines = exit.stdout.split('\n')
     if (exit.code !== 0 || lines.at(-2) !== 'end') return undefined
-    const seen: { [id: string]: Json } = {}
+    const faultsById: { [id: string]: Json } = {}
     for (const line of lines.slice(0, -2)) {
       const [id = '', state = '', by, off] = line.split(' ')
       if (!['armed', 'on', 'undone'].includes(state)) return undefined
-      seen[id] = { state, ...(by !== undefined && { by }), ...(off === 'off' && { off: true }) }
+      faultsById[id] = { state, ...(by !== undefined && { by }), ...(off === 'off' && { off: true }) }
     }
-    return Object.keys(seen).length === 0 ? null : seen
+    return Object.keys(faultsById).length === 0 ? null : faultsById
   },
 }

@@ -6,7 +6,6 @@ import { pools } from '../loadBalancer/pools.ts'
 import { folderOf } from '../registry/config.ts'
 import { strikeScript, undoScript } from './scripts.ts'
 
-/** What people read of each kind. */
 const words: { readonly [kind in FaultKind]: (fault: FaultSpec, host: HostName) => string } = {
   'stop-containers': ({ match = '' }, host) => `Stop all containers ${match}* on ${host}`,
   'stop-engine': (_, host) => `Stop the engine of ${host}`,
@@ -25,7 +24,6 @@ const words: { readonly [kind in FaultKind]: (fault: FaultSpec, host: HostName) 
   'lose-images': (_, host) => `Lose all images of the open registry, through ${host}`,
 }
 
-/** The kind of step of each fault. */
 const stepKinds = {
   'stop-containers': { kind: 'drill.stopContainers' },
   'stop-engine': { kind: 'drill.stopEngine' },
@@ -42,17 +40,17 @@ const stepKinds = {
   'lose-images': { kind: 'drill.loseImages' },
 } as const satisfies { readonly [kind in FaultKind]: { readonly kind: string } }
 
-/** UCP's own place for the certificate of its controller, when somebody brings one. */
+/** Folder in which UCP keeps a user-supplied controller certificate. */
 const CONTROLLER_CERTIFICATES = '/var/lib/docker/volumes/ucp-controller-server-certs/_data'
 
-/** The id of one fault on one host, in a drill. It names the folder on the host, so it is short and has no odd letters. */
+/** The id becomes a folder name on the host, so unsafe characters are replaced. */
 export function faultId(drill: string, phase: string, number: number, host: HostName): string {
   return `${drill}.${phase}.${number}.${host}`.replaceAll(/[^A-Za-z0-9._-]/g, '-')
 }
 
 /**
- * The steps of a fault phase, one for each host of each fault, in the order of the file: what is broken first is broken first. Each has
- * its undo, armed on the host as a timer before it strikes.
+ * Builds one step per fault and host, chained in the order of the drill file. Each step starts an undo timer on the
+ * host before it injects the fault.
  */
 export function faultSteps(
   faults: readonly FaultSpec[],
@@ -64,7 +62,7 @@ export function faultSteps(
   for (const [number, fault] of faults.entries()) {
     for (const host of fault.hosts) {
       const id = faultId(drill, phase, number + 1, host)
-      const before = steps.at(-1)
+      const previous = steps.at(-1)
       steps.push({
         ...plain,
         id: `${stepKinds[fault.do].kind}@${host}${number === 0 ? '' : `:${number + 1}`}`,
@@ -72,7 +70,7 @@ export function faultSteps(
         title: words[fault.do](fault, host),
         section: 'Faults',
         host,
-        needs: before === undefined ? [] : [before.id],
+        needs: previous === undefined ? [] : [previous.id],
         goal: [isOn(host, id)],
         run: [
           {
@@ -96,7 +94,7 @@ export function faultSteps(
   return steps
 }
 
-/** What undoes one fault: asked first, so one that the timer undid already is left. */
+/** The goal is checked first, so a fault that the timer has already undone is skipped. */
 function undoOf(host: HostName, id: string, by = 'drill'): Required<Pick<Step, 'undo'>>['undo'] {
   const op: Op = {
     exec: { argv: ['sh', '-c', undoScript, 'runbook-drill-undo', id, by] },
@@ -105,7 +103,6 @@ function undoOf(host: HostName, id: string, by = 'drill'): Required<Pick<Step, '
   return { goal: [{ ...known(host), is: { [id]: { state: 'undone' } } }], run: [op], withinSeconds: 10 }
 }
 
-/** The step that undoes one fault. */
 export function undoStep(host: HostName, id: string, by: string): Step {
   return {
     ...plain,
@@ -147,7 +144,7 @@ function wordsFor(fault: FaultSpec, host: HostName, topology: Topology): readonl
       return [
         pools(topology)
           .filter(pool => pool.name === 'dtr_https' || pool.name === 'registry')
-          .flatMap(pool => pool.servers.map(one => `${one.address}:${one.checkPort}`))
+          .flatMap(pool => pool.servers.map(server => `${server.address}:${server.checkPort}`))
           .join(','),
       ]
     case 'expire-certificate':
@@ -163,7 +160,7 @@ function wordsFor(fault: FaultSpec, host: HostName, topology: Topology): readonl
   }
 }
 
-/** The path the images lie under, or the host they come from. */
+/** Returns the folder that holds the images, or the name of the storage server. */
 function storageOf({ storage }: Topology): string {
   switch (storage.kind) {
     case 'path':

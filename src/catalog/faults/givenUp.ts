@@ -2,33 +2,40 @@ import type { HostName, Op, Plan, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { giveUpScript } from './scripts.ts'
 
-/** Kinds of steps after which one member is a group of its own: the word of the command that makes it so, and who belonged to the group. */
+/**
+ * Step kinds that turn one member into a new single-member cluster. Each entry holds an argument that identifies the
+ * decisive command, and a function that lists the old members.
+ */
 const founding: {
   readonly [kind: string]: readonly [string, (topology: Topology) => readonly HostName[] | undefined]
 } = {
   'docker.refound': ['runbook-docker-refound', ({ ucp }) => ucp?.managers],
   'restore.swarm': ['runbook-restore-swarm', ({ ucp }) => ucp?.managers],
-  'dtr.repair': ['emergency-repair', ({ dtr }) => dtr?.replicas.map(one => one.host)],
-  'restore.dtr': ['runbook-dtr-restore', ({ dtr }) => dtr?.replicas.map(one => one.host)],
+  'dtr.repair': ['emergency-repair', ({ dtr }) => dtr?.replicas.map(replica => replica.host)],
+  'restore.dtr': ['runbook-dtr-restore', ({ dtr }) => dtr?.replicas.map(replica => replica.host)],
 }
 
-/** Whether a step of that name founds a group anew: once it has begun, undoing faults may leave other members off. */
+/**
+ * True if the step rebuilds a cluster from one member. Once it has started, undoing faults may leave the other members
+ * off.
+ */
 export function isFounding(step: StepId): boolean {
   return Object.keys(founding).some(kind => step.startsWith(`${kind}@`))
 }
 
-/** Hosts that a recovery goes on without: what a fault took away there must not come back by its undo. */
+/** Lists the hosts that a recovery plan continues without. Undoing a fault must not restart their services. */
 export function leftBehind({ steps }: Plan, topology: Topology): readonly HostName[] {
   return [...new Set(steps.flatMap(step => othersOf(step, topology)))]
 }
 
 function othersOf({ kind, host }: Step, topology: Topology): readonly HostName[] {
-  return founding[kind]?.[1](topology)?.filter(one => one !== host) ?? []
+  return founding[kind]?.[1](topology)?.filter(member => member !== host) ?? []
 }
 
 /**
- * The plan of a recovery, with the undo of these faults changed on their hosts right before a group is founded anew without them. Timers that
- * ring later, `drill stop` and the drill's end then leave the old members off: together they may be a majority of the old group.
+ * Inserts commands that change the faults' undo scripts just before a cluster is rebuilt without the faulty hosts.
+ * Timers, `drill stop` and the end of the drill then leave the old members off. Otherwise those members could form a
+ * majority of the old cluster (split brain).
  */
 export function givingUp(
   plan: Plan,
@@ -37,19 +44,19 @@ export function givingUp(
 ): Plan {
   const steps = plan.steps.map((step): Step => {
     const others = othersOf(step, topology)
-    const gone = faults.filter(({ host }) => others.includes(host))
-    if (gone.length === 0) return step
-    const word = founding[step.kind]?.[0] ?? ''
-    const at = Math.max(
+    const abandoned = faults.filter(({ host }) => others.includes(host))
+    if (abandoned.length === 0) return step
+    const marker = founding[step.kind]?.[0] ?? ''
+    const insertAt = Math.max(
       0,
-      step.run.findIndex(op => 'exec' in op && op.exec.argv.includes(word)),
+      step.run.findIndex(op => 'exec' in op && op.exec.argv.includes(marker)),
     )
-    const ops = gone.map(({ fault, host }): Op => ({
+    const ops = abandoned.map(({ fault, host }): Op => ({
       exec: { argv: ['sh', '-c', giveUpScript, 'runbook-drill-give-up', fault] },
       on: host,
       timeoutSeconds: 60,
     }))
-    return { ...step, run: [...step.run.slice(0, at), ...ops, ...step.run.slice(at)] }
+    return { ...step, run: [...step.run.slice(0, insertAt), ...ops, ...step.run.slice(insertAt)] }
   })
   return { ...plan, steps }
 }

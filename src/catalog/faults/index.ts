@@ -4,7 +4,7 @@ import { kinds } from './kinds.ts'
 import { model } from './model.ts'
 import { drillPages } from './pages.ts'
 
-/** Faults and canaries of drills. No playbook asks for it: its steps stand in drills only. */
+/** Product that provides fault injection and test clients. Only drills use its steps; playbooks never enable it. */
 export const drill: Product = {
   name: 'drill',
   wanted: () => false,

@@ -1,7 +1,7 @@
 import type { KindPage } from '../../plan/kind.ts'
 
 const care =
-  'Breaks this on purpose. Before it strikes, a timer on the host is set to undo it after `undoAfter`; the timer needs neither runbook nor a network. To undo it at once, use `runbook drill stop FILE`, or on the host `sh /var/lib/runbook/faults/ID/undo.sh`.'
+  'Causes a failure on purpose. First, a timer is started on the host that undoes the fault after `undoAfter`; the timer needs neither runbook nor a network. To undo it at once, use `runbook drill stop FILE`, or on the host `sh /var/lib/runbook/faults/ID/undo.sh`.'
 
 const page = (kind: string, title: string, when: string, does: string): KindPage => ({
   kind,
@@ -11,7 +11,6 @@ const page = (kind: string, title: string, when: string, does: string): KindPage
   care,
 })
 
-/** Pages of the faults. */
 export const kinds: readonly KindPage[] = [
   page(
     'drill.stopContainers',
@@ -77,7 +76,7 @@ export const kinds: readonly KindPage[] = [
     'drill.skewClock',
     'Set a clock forward',
     'A fault has `do: skew-clock`, and how far in `by`.',
-    'Stops time synchronisation and sets the clock forward. Undone by the time since boot, so the clock is right to the second again.',
+    'Stops time synchronisation and sets the clock forward. Undone by computing the correct time from the uptime of the host, which is accurate to the second.',
   ),
   page(
     'drill.loseData',
@@ -96,6 +95,6 @@ export const kinds: readonly KindPage[] = [
     title: 'Undo a fault',
     when: 'A drill ends, is ended early, or `runbook drill stop FILE` is called.',
     does: 'Runs the undo script that the fault left on the host, and removes its timer. A fault that is already undone is left alone.',
-    care: 'Does nothing else: repairing what the fault has caused is up to a recovery.',
+    care: 'Only undoes the fault. Use a recovery to repair damage that the fault has caused.',
   },
 ]

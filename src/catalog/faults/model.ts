@@ -11,32 +11,32 @@ import { twinUcp } from '../ucp/estate.ts'
 import { canary } from './canaryModel.ts'
 import { openCanary } from './openCanaryModel.ts'
 
-/** A fault of the twin, at `estate.hosts[h].state.drill[id]`. */
+/** A fault on a simulated host, stored at `estate.hosts[host].state.drill[id]`. */
 interface TwinFault {
   kind: string
   state: 'on' | 'undone'
   by?: string
-  /** Virtual time at which the host's own timer undoes it. */
+  /** Virtual time at which the host's timer undoes the fault. */
   undoMs: number
-  /** What has to be put back. */
+  /** State to restore when the fault is undone. */
   kept: MutableJson
-  /** A recovery has gone on without the host. */
+  /** True if a recovery has continued without this host. */
   givenUp?: true
-  /** Undone, and what it took away stays away. */
+  /** True if the fault was undone but the services it stopped were left off. */
   off?: true
 }
 
-/** How the twin answers faults and canaries. Timers of hosts run by virtual time, whether or not a controller is there. */
+/** Simulates the fault and canary scripts. Undo timers run on virtual time, even while no controller is connected. */
 export const model: Model = (line, host, estate) => {
-  const [program, flag, , named = '', ...words] = line.argv
+  const [program, flag, , scriptName = '', ...args] = line.argv
   ring(estate)
   if (program !== 'sh' || flag !== '-c') return undefined
-  if (named === 'runbook-drill-canary') return canary(estate, host, words, line.stdin ?? '')
-  if (named === 'runbook-drill-client') return openCanary(estate, host, words, line.stdin ?? '')
-  if (named === 'runbook-drill-look') return look(estate, host)
-  if (named === 'runbook-drill-strike') return strike(estate, host, words)
-  if (named === 'runbook-drill-undo') return undoCommand(estate, host, words)
-  if (named === 'runbook-drill-give-up') return giveUp(estate, host, words)
+  if (scriptName === 'runbook-drill-canary') return canary(estate, host, args, line.stdin ?? '')
+  if (scriptName === 'runbook-drill-client') return openCanary(estate, host, args, line.stdin ?? '')
+  if (scriptName === 'runbook-drill-look') return look(estate, host)
+  if (scriptName === 'runbook-drill-strike') return strike(estate, host, args)
+  if (scriptName === 'runbook-drill-undo') return undoCommand(estate, host, args)
+  if (scriptName === 'runbook-drill-give-up') return giveUp(estate, host, args)
   return undefined
 }
 
@@ -44,31 +44,30 @@ function faultsOf(estate: Estate, host: string): { [id: string]: TwinFault } {
   return (estate.hosts[host]?.state['drill'] ?? {}) as unknown as { [id: string]: TwinFault }
 }
 
-/** Timers that have run out. */
 function ring(estate: Estate): void {
   for (const host of Object.keys(estate.hosts))
-    for (const one of Object.values(faultsOf(estate, host)))
-      if (one.state === 'on' && one.undoMs <= estate.clockMs) undo(estate, host, one, 'timer')
+    for (const fault of Object.values(faultsOf(estate, host)))
+      if (fault.state === 'on' && fault.undoMs <= estate.clockMs) undo(estate, host, fault, 'timer')
 }
 
 function look(estate: Estate, host: string): Exit {
   const lines = Object.entries(faultsOf(estate, host)).map(
-    ([id, one]) => `${id} ${one.state}${one.by === undefined ? '' : ` ${one.by}`}${one.off ? ' off' : ''}\n`,
+    ([id, fault]) => `${id} ${fault.state}${fault.by === undefined ? '' : ` ${fault.by}`}${fault.off ? ' off' : ''}\n`,
   )
   return exit(0, `${lines.join('')}end\n`)
 }
 
 const took = (tookMs: number, finish: (estate: Estate) => Exit): Pending => ({ tookMs, finish })
 
-function strike(estate: Estate, host: string, words: readonly string[]): Exit | Pending {
-  const [id = '', seconds = '', kind = '', ...own] = words
+function strike(estate: Estate, host: string, args: readonly string[]): Exit | Pending {
+  const [id = '', seconds = '', kind = '', ...faultArgs] = args
   const known = faultsOf(estate, host)[id]
   if (known?.state === 'on') return exit(0)
   if (known) return exit(4, '', `runbook: fault ${id} was undone already\n`)
-  const at = estate.hosts[host]
-  if (!at) return exit(1)
+  const hostState = estate.hosts[host]
+  if (!hostState) return exit(1)
   return took(1_000, now => {
-    const kept = apply(now, host, kind, own)
+    const kept = apply(now, host, kind, faultArgs)
     settle(now)
     if (typeof kept === 'string') return exit(4, '', `runbook: ${kept}\n`)
     const fault: TwinFault = { kind, state: 'on', undoMs: now.clockMs + Number(seconds) * 1000, kept }
@@ -82,31 +81,31 @@ function undoCommand(estate: Estate, host: string, [id = '', by = '']: readonly 
   const known = faultsOf(estate, host)[id]
   if (known?.state !== 'on') return exit(0)
   return took(1_000, now => {
-    const one = faultsOf(now, host)[id]
-    if (one?.state === 'on') undo(now, host, one, by)
+    const fault = faultsOf(now, host)[id]
+    if (fault?.state === 'on') undo(now, host, fault, by)
     return exit(0)
   })
 }
 
 function giveUp(estate: Estate, host: string, [id = '']: readonly string[]): Exit {
-  const known = faultsOf(estate, host)[id]
-  if (!known || (known.state === 'undone' && !known.off))
+  const fault = faultsOf(estate, host)[id]
+  if (!fault || (fault.state === 'undone' && !fault.off))
     return exit(4, '', `runbook: fault ${id} is undone, so this host is back\n`)
-  known.givenUp = true
+  fault.givenUp = true
   return exit(0)
 }
 
-/** Breaks it; answers what has to be put back, or why it cannot be broken, as a text. */
-function apply(estate: Estate, host: string, kind: string, words: readonly string[]): MutableJson {
+/** Returns the state needed to undo the fault, or an error message (a string) if the fault cannot be injected. */
+function apply(estate: Estate, host: string, kind: string, args: readonly string[]): MutableJson {
   const os = osOf(estate, host)
   switch (kind) {
     case 'stop-containers': {
       if (!engineIsUp(estate, host)) return 'Cannot connect to the Docker daemon'
       const stopped = Object.entries(engineState(estate, host).containers).filter(
-        ([name, one]) => name.startsWith(words[0] ?? '') && one.exitCode === null,
+        ([name, container]) => name.startsWith(args[0] ?? '') && container.exitCode === null,
       )
-      if (stopped.length === 0) return `no container whose name begins with ${words[0] ?? ''} runs here`
-      for (const [, one] of stopped) one.exitCode = 137
+      if (stopped.length === 0) return `no container whose name begins with ${args[0] ?? ''} runs here`
+      for (const [, container] of stopped) container.exitCode = 137
       fellSilent(estate, host)
       return stopped.map(([name]) => name)
     }
@@ -124,10 +123,10 @@ function apply(estate: Estate, host: string, kind: string, words: readonly strin
       return units
     }
     case 'stop-service': {
-      const unit = os.services[words[0] ?? '']
-      if (unit?.active !== true) return `${words[0] ?? ''} does not run here`
+      const unit = os.services[args[0] ?? '']
+      if (unit?.active !== true) return `${args[0] ?? ''} does not run here`
       unit.active = false
-      return [words[0] ?? '']
+      return [args[0] ?? '']
     }
     case 'partition':
       cutOff(estate, host, true)
@@ -141,12 +140,12 @@ function apply(estate: Estate, host: string, kind: string, words: readonly strin
       return []
     case 'fill-disk': {
       const before = os.freeDiskMb
-      os.freeDiskMb = Number(words[1])
+      os.freeDiskMb = Number(args[1])
       return [before]
     }
     case 'skew-clock':
-      os.skewMs += Number(words[0]) * 1000
-      return [Number(words[0]) * 1000]
+      os.skewMs += Number(args[0]) * 1000
+      return [Number(args[0]) * 1000]
     case 'lose-data': {
       if (!engineIsUp(estate, host)) return 'the engine does not say where it keeps its data'
       const before = engineState(estate, host)
@@ -155,20 +154,20 @@ function apply(estate: Estate, host: string, kind: string, words: readonly strin
       if (state) state['docker'] = { swarm: null, containers: {}, volumes: {} }
       if (known) known.silentMs = estate.clockMs
       fellSilent(estate, host)
-      // UCP is what its managers keep: with the last of them it is gone.
+      // UCP's data lives on the managers, so losing the last manager loses UCP.
       const { ucp } = estate.shared
-      const isLeft = Object.keys(estate.hosts).some(one => nodeOf(estate, one)?.node.role === 'manager')
-      if (isLeft || ucp === undefined) return [before as unknown as MutableJson]
+      const hasManager = Object.keys(estate.hosts).some(other => nodeOf(estate, other)?.node.role === 'manager')
+      if (hasManager || ucp === undefined) return [before as unknown as MutableJson]
       Reflect.deleteProperty(estate.shared, 'ucp')
       return [before as unknown as MutableJson, ucp]
     }
     case 'lose-images': {
-      const name = storeAt(estate, host, words[0] ?? '')
+      const name = storeAt(estate, host, args[0] ?? '')
       const { files, ...store } = storeOf(estate, name)
       const isLost = ([path, content]: readonly [string, string]): boolean =>
         content.startsWith('sha256:') || content === 'image' || path.startsWith('.runbook-restore-')
       const all = Object.entries(files)
-      keepStore(estate, name, { ...store, files: Object.fromEntries(all.filter(one => !isLost(one))) })
+      keepStore(estate, name, { ...store, files: Object.fromEntries(all.filter(file => !isLost(file))) })
       return [name, Object.fromEntries(all.filter(isLost))]
     }
     case 'expire-certificate': {
@@ -183,7 +182,7 @@ function apply(estate: Estate, host: string, kind: string, words: readonly strin
   }
 }
 
-/** Undoing a fault of a host that was given up: true where it leaves what is off as it is. */
+/** Undoes a fault on a host that a recovery has abandoned. Returns true if the host's services stay off. */
 function staysOff(estate: Estate, host: string, { kind, kept }: TwinFault): boolean {
   const { docker } = osOf(estate, host).services
   const { swarm, containers } = peekEngine(estate, host)
@@ -198,7 +197,7 @@ function staysOff(estate: Estate, host: string, { kind, kept }: TwinFault): bool
     case 'lose-data':
       return swarm === null && Object.keys(containers).length === 0
     case 'partition':
-      // Its members were at work all the time, on their side.
+      // The services kept running during the partition, so they must be stopped now.
       if (docker) docker.active = false
       cutOff(estate, host, false)
       fellSilent(estate, host)
@@ -220,7 +219,7 @@ function undo(estate: Estate, host: string, fault: TwinFault, by: string): void 
       wakeUp(estate, host, new Set(kept.map(String)))
       break
     case 'stop-engine':
-      // An engine that was started meanwhile is left alone, with all that runs on it.
+      // If the Docker engine was restarted in the meantime, leave it and its containers alone.
       if (os.services['docker']?.active === false) {
         os.services['docker'].active = true
         wakeUp(estate, host)
@@ -245,7 +244,7 @@ function undo(estate: Estate, host: string, fault: TwinFault, by: string): void 
     case 'lose-data': {
       const { swarm, containers } = peekEngine(estate, host)
       const state = estate.hosts[host]?.state
-      // What came in its stead is a life of its own.
+      // Do not overwrite containers or a swarm membership created since the fault.
       if (!state || swarm !== null || Object.keys(containers).length > 0) break
       state['docker'] = kept[0] ?? {}
       if (kept[1] !== undefined) estate.shared['ucp'] ??= kept[1]
@@ -256,7 +255,7 @@ function undo(estate: Estate, host: string, fault: TwinFault, by: string): void 
       const [name] = kept
       if (typeof name !== 'string') break
       const store = storeOf(estate, name)
-      // What was restored in their stead stays.
+      // Do not overwrite images that were restored from a backup since the fault.
       if (Object.keys(store.files).some(path => path.startsWith('.runbook-restore-'))) break
       keepStore(estate, name, { ...store, files: { ...(kept[1] as typeof store.files), ...store.files } })
       break
@@ -272,32 +271,32 @@ function undo(estate: Estate, host: string, fault: TwinFault, by: string): void 
   settle(estate)
 }
 
-function cutOff(estate: Estate, host: string, is: boolean): void {
+function cutOff(estate: Estate, host: string, isPartitioned: boolean): void {
   const state = estate.hosts[host]?.state
   if (!state) return
-  if (is) state['cutOff'] = true
+  if (isPartitioned) state['cutOff'] = true
   else Reflect.deleteProperty(state, 'cutOff')
 }
 
-/** The node and the members of the registry on a host report nothing any more. */
+/** Records the time at which the host's swarm node and DTR replicas stopped responding. */
 function fellSilent(estate: Estate, host: string): void {
-  const own = nodeOf(estate, host)
-  if (own && !nodeIsUp(estate, own.node)) own.node.silentMs = estate.clockMs
+  const swarmNode = nodeOf(estate, host)
+  if (swarmNode && !nodeIsUp(estate, swarmNode.node)) swarmNode.node.silentMs = estate.clockMs
   for (const member of Object.values(twinDtr(estate)?.members ?? {}))
     if (member.host === host) member.downFromMs ??= estate.clockMs
 }
 
-/** Containers run again from now: those named, or all that did not end by themselves when an engine comes back. */
+/** Restarts the named containers. Without names, simulates an engine restart, which restarts all that have not exited. */
 function wakeUp(estate: Estate, host: string, names?: ReadonlySet<string>): void {
-  for (const [name, one] of Object.entries(peekEngine(estate, host).containers)) {
-    // What has been started meanwhile is left as it is; one that ended by itself is not the engine's to start.
-    if (names === undefined ? one.exitCode !== null : one.exitCode === null || !names.has(name)) continue
-    one.exitCode = null
-    one.startsMs = estate.clockMs
-    if (one.healthyMs !== null) one.healthyMs = estate.clockMs + 20_000
+  for (const [name, container] of Object.entries(peekEngine(estate, host).containers)) {
+    // Skip named containers that already run. On an engine restart, skip containers that have exited.
+    if (names === undefined ? container.exitCode !== null : container.exitCode === null || !names.has(name)) continue
+    container.exitCode = null
+    container.startsMs = estate.clockMs
+    if (container.healthyMs !== null) container.healthyMs = estate.clockMs + 20_000
   }
-  const own = nodeOf(estate, host)
-  if (own) Reflect.deleteProperty(own.node, 'silentMs')
+  const swarmNode = nodeOf(estate, host)
+  if (swarmNode) Reflect.deleteProperty(swarmNode.node, 'silentMs')
   for (const member of Object.values(twinDtr(estate)?.members ?? {}))
     if (member.host === host) Reflect.deleteProperty(member, 'downFromMs')
 }

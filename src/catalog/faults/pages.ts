@@ -1,6 +1,6 @@
 import type { RulePage } from '../../plan/finding.ts'
 
-/** The pages of what is wrong with a drill's file beyond its shape. */
+/** Explanations of the errors in a drill file that the schema cannot catch. */
 export const drillPages: readonly RulePage[] = [
   {
     code: 'RB0950',
@@ -47,28 +47,28 @@ export const drillPages: readonly RulePage[] = [
   {
     code: 'RB0956',
     severity: 'warning',
-    title: 'The canaries run on a host that the drill breaks',
-    why: "A failure there may be the client's and not the service's, so the results would look too bad.",
+    title: 'The canaries (test clients) run on a host that the drill breaks',
+    why: "A failed request may then be caused by the broken client host instead of the registry, so the measured outage would be too long.",
     fix: "Name another host as 'canaries.from'.",
   },
   {
     code: 'RB0957',
     severity: 'error',
     title: "The drill's cluster has no registry",
-    why: 'Recovery time and data loss are measured by clients of the registry.',
+    why: 'A drill measures recovery time and data loss by pushing to and pulling from a registry.',
     fix: "Name a playbook with a 'dtr' or 'registry' section.",
   },
   {
     code: 'RB0958',
     severity: 'error',
-    title: 'A rule that ends the drill does not say what it watches',
-    why: 'A rule watches one thing: how many members of a group are up, or whether a canary fails.',
+    title: 'An abortWhen rule must name either a quorum or a canary',
+    why: 'Each rule that aborts a drill watches exactly one thing: how many members of a group are up (quorum), or whether a test client fails (canary).',
     fix: 'Write { canary: pull, for: 10m } or { quorum: swarm raft, below: 2 }.',
   },
   {
     code: 'RB0959',
     severity: 'error',
-    title: 'A partition has only one side',
+    title: 'A network partition fault names only one side',
     why: 'A partition cuts hosts off from other hosts of the playbook, which are given as `from`. Administrators can still reach them.',
     fix: "Add 'from', as in from: { role: dtr }.",
   },

@@ -1,20 +1,23 @@
 /**
- * Shell texts of faults, each named by the word that follows it in argv. A fault lives in a folder of its own on the host: `state`
- * (armed or on; only who strikes writes it), `undone` (by whom; there once it is, and then it counts), `undo` (what takes it back),
- * `undo.sh` (does so once) and `off` (what is done in place of `undo` once the host was given up). They are plain files, so that a person
- * at the host can do by hand what runbook would: `sh /var/lib/runbook/faults/ID/undo.sh hand`.
+ * Each fault has a folder under this path on the host, with these files:
+ * - `state`: `armed` or `on`. Only the injecting script writes it.
+ * - `undone`: names what undid the fault. If present, it overrides `state`.
+ * - `undo`: the commands that revert the fault.
+ * - `undo.sh`: runs `undo` once. An operator can run it by hand: `sh /var/lib/runbook/faults/ID/undo.sh hand`.
+ * - `off`: replaces `undo` once a recovery has abandoned the host.
  */
 const FAULTS = '${RUNBOOK_FAULTS:-/var/lib/runbook/faults}'
 
 /**
- * Words: ID SECONDS KIND and the kind's own. Writes the undo, arms a timer on the host that does it after SECONDS, and only then
- * strikes. A fault that is on already is left as it is; one that was undone is not brought back (exit 4). One that broke off half-way is undone:
- * begun again, it would take what is broken for what has to be put back. What was undone while it struck is undone once more. The undo is on disk
- * before the strike: a host that lost its power in between would put back empty files, or nothing, and call that undone.
- *
- * The timer is a transient unit of systemd where there is systemd (`systemd-run --on-active`), else a process in a session of its own:
- * neither needs runbook, a login or a network. A host that is started anew loses the timer, and with it what it would have undone: rules
- * of the firewall and stopped units. What stays over a restart (a filled disk, a moved certificate) is undone by `drill stop`.
+ * Injects a fault. Arguments: ID SECONDS KIND, then the arguments of that kind. The order matters:
+ * 1. Write the undo script and sync it to disk. After a power loss, an empty script would otherwise report success.
+ * 2. Start a timer that undoes the fault after SECONDS.
+ * 3. Inject the fault. If the timer fired meanwhile, run the undo again.
+ * An active fault is left as it is. An undone fault is not injected again (exit 4). A half-injected fault is undone,
+ * because a retry would save the broken state as the state to restore.
+ * The timer is a transient systemd unit or, without systemd, a detached process. Neither needs runbook, a login or a
+ * network. A reboot loses the timer, but also resets firewall rules and stopped units. Faults that survive a reboot (a
+ * full disk, a replaced certificate) need `drill stop`.
  */
 export const strikeScript = `set -u
 id=$1 seconds=$2 kind=$3
@@ -226,7 +229,7 @@ strike "$@" || { code=$?; sh "$dir/undo.sh" failed; exit $code; }
 mv "$dir/state.on" "$dir/state"
 [ ! -e "$dir/undone" ] || sh "$dir/undo"`
 
-/** Words: ID BY. Undoes one fault; one that is not there, or is undone, is left so. */
+/** Undoes one fault, unless it is unknown or already undone. Arguments: ID BY. */
 export const undoScript = `dir=${FAULTS}/$1
 [ -s "$dir/undo" ] && [ -s "$dir/undo.sh" ] || rm -f "$dir/state"
 [ -e "$dir/state" ] || exit 0
@@ -235,15 +238,15 @@ systemctl stop "runbook-fault-$1.timer" >/dev/null 2>&1
 exit 0`
 
 /**
- * Words: ID. Others are about to go on without this host: from now on undoing the fault, by whomever, does not bring back what it took away.
- * What would have done so stays as `back`, for a person who finds that the recovery came to nothing. One that was undone meanwhile is refused
- * (exit 4), since its host is back.
+ * Changes the undo of fault $1 so that the host's services stay off, because a recovery is about to continue without
+ * the host. The original undo is kept as `back`, for manual use if the recovery fails. Exits with 4 if the fault was
+ * already undone, since the host is then running again.
  */
 export const giveUpScript = `dir=${FAULTS}/$1
 [ ! -e "$dir/undone" ] || [ -e "$dir/stays-off" ] || { echo "runbook: fault $1 is undone, so this host is back" >&2; exit 4; }
 [ ! -e "$dir/off" ] || { ln -f "$dir/undo" "$dir/back" && mv -f "$dir/off" "$dir/undo"; }`
 
-/** Read-only. Prints \`ID STATE\` for every fault that this host knows of (\`ID undone BY\`, and \`off\` where it stays off), then \`end\`. */
+/** Prints `ID STATE` or `ID undone BY [off]` for every fault on the host, then `end`. Read-only. */
 export const lookScript = `cd ${FAULTS} 2>/dev/null || { echo end; exit 0; }
 for dir in *; do
   if [ -e "$dir/undone" ]; then echo "$dir undone $(cat "$dir/undone")$([ ! -e "$dir/stays-off" ] || echo ' off')"

@@ -12,7 +12,7 @@ import type { DrillEvent } from '../../run/drillEvent.ts'
 import type { DrillState } from './state.ts'
 import type { Sessions, World } from '../../run/world.ts'
 
-/** What canaries need of the drill they belong to. */
+/** Dependencies of the canaries, the test clients that push and pull during a drill. */
 export interface CanaryContext {
   readonly id: string
   readonly drill: Drill
@@ -23,16 +23,16 @@ export interface CanaryContext {
   readonly napMs: number
 }
 
-/** Canaries that go on until they are told to stop. */
 export interface RunningCanaries {
-  /** The image that is pulled again and again; undefined as long as none could be pushed. */
+  /** Digest of the image that the pull canary fetches. Undefined until the first push succeeds. */
   readonly digest: () => string | undefined
   readonly stop: () => Promise<void>
 }
 
 /**
- * One try. Undefined: the client itself could not be reached, is held by somebody else, or nobody saw how it ended, which says nothing about the service.
- * What writes is a named job on the client's host: a controller that is killed and comes back does not write the same twice.
+ * Runs one test request. Returns undefined if the result is unknown: the client host is unreachable or locked by
+ * another run, or the exit code was lost.
+ * @param job job name for a request that writes, so that a resumed drill does not repeat the write
  */
 export async function tryOnce(
   line: CanaryLine,
@@ -56,18 +56,18 @@ export async function tryOnce(
   }
 }
 
-/** Tries every service of the drill at its own pace, each in a loop of its own. What cannot be recorded ends all of them. */
+/** Starts one request loop per service. Errors, such as a failed journal write, go to `fail`. */
 export function startCanaries(
-  place: CanaryContext,
+  context: CanaryContext,
   before: DrillState,
   fail: (error: unknown) => void,
 ): RunningCanaries {
-  const { id, drill, canaries, world, record, napMs } = place
+  const { id, drill, canaries, world, record, napMs } = context
   const { clock } = world
   let stopped = false
   const isStopped = (): boolean => stopped
-  let digest = before.written.find(one => one.service === 'push')?.digest
-  const at = (ms: number): string => new Date(ms).toISOString()
+  let digest = before.written.find(write => write.service === 'push')?.digest
+  const toIso = (ms: number): string => new Date(ms).toISOString()
   const loop = async (service: Service, everySeconds: number): Promise<void> => {
     let seq = before.next[service]
     let nextMs = clock.now()
@@ -81,38 +81,38 @@ export function startCanaries(
           : service === 'push'
             ? canaries.push(tag)
             : canaries.metadata(tag)
-        const seen = await tryOnce(line, place, isPull ? undefined : `${id}.canary-${service}.${seq}`)
+        const result = await tryOnce(line, context, isPull ? undefined : `${id}.canary-${service}.${seq}`)
         if (isStopped()) return
-        if (service === 'push' && seen?.ok === true) digest ??= seen.digest
+        if (service === 'push' && result?.ok === true) digest ??= result.digest
         record({
           kind: 'canary',
           service,
           seq,
-          startedAt: at(startedMs),
-          ok: seen?.ok ?? null,
+          startedAt: toIso(startedMs),
+          ok: result?.ok ?? null,
           ...(!isPull && { tag }),
-          ...(seen?.digest !== undefined && { digest: seen.digest }),
-          ...(seen === undefined && { detail: `${drill.canaries.from} could not be asked` }),
-          ...(seen?.detail !== undefined && { detail: seen.detail }),
+          ...(result?.digest !== undefined && { digest: result.digest }),
+          ...(result === undefined && { detail: `${drill.canaries.from} could not be asked` }),
+          ...(result?.detail !== undefined && { detail: result.detail }),
         })
         seq += 1
       }
-      // A try that took longer than the pace is followed at once, and the pace begins anew.
+      // If a request took longer than the interval, start the next one immediately.
       nextMs = Math.max(nextMs + everySeconds * 1000, clock.now())
-      // In short naps, so that the drill's end is not waited for.
+      // Sleep in short slices so that a stop request takes effect quickly.
       while (!isStopped() && clock.now() < nextMs) await clock.sleep(Math.min(nextMs - clock.now(), napMs))
     }
   }
   const { everySeconds } = drill.canaries
-  const flying = (['push', 'pull', 'metadata'] as const).flatMap(service => {
-    const every = everySeconds[service]
-    return every === undefined ? [] : [loop(service, every).catch(fail)]
+  const loops = (['push', 'pull', 'metadata'] as const).flatMap(service => {
+    const intervalSeconds = everySeconds[service]
+    return intervalSeconds === undefined ? [] : [loop(service, intervalSeconds).catch(fail)]
   })
   return {
     digest: () => digest,
     stop: async () => {
       stopped = true
-      await Promise.all(flying)
+      await Promise.all(loops)
     },
   }
 }

@@ -2,40 +2,43 @@ import type { Drill, Service } from '../../plan/drill.ts'
 import type { DrillEvent } from '../../run/drillEvent.ts'
 import type { Event } from '../../run/event.ts'
 
-/** What one service cost. Seconds; null where it cannot be said. */
+/** Downtime of one service (pull, push or metadata) during a drill. */
 export interface ServiceFigures {
   readonly service: Service
   readonly tries: number
   readonly failed: number
-  /** Tries of which nobody can say how they ended; they count as neither. */
+  /** Number of attempts with an unknown result. They count as neither success nor failure. */
   readonly unknown: number
-  /** First failed try after the fault (T1), and the first good one of those that say that it is back (T5). */
+  /** Time of the first failed attempt after the fault. `backAt` is the first success of the recovered service. */
   readonly firstFailedAt?: string
   readonly backAt?: string
-  /** T5 - T0. 0: it never failed. null: it did not come back, or nobody tried for so long that an outage may have been missed. */
+  /**
+   * Recovery time, from the fault to `backAt`. 0 if the service never failed. Null if it never recovered, or if a gap
+   * between attempts could have hidden an outage.
+   */
   readonly rtoSeconds: number | null
-  /** All time between a failed try and the good one after it: flapping counts here. */
+  /** Total length of all outages, including repeated ones (flapping). */
   readonly outageSeconds: number
 }
 
-/** What was lost of what clients had been told is kept. */
+/** Data that the registry acknowledged to the test clients but later lost. */
 export interface LossFigures {
   readonly of: 'images' | 'metadata'
-  /** Written before the fault, and after it. */
+  /** Number of writes before the fault. `after` counts the later writes. */
   readonly before: number
   readonly after: number
   readonly lost: readonly string[]
   readonly unknown: number
   /**
-   * T0 less the time of the newest thing written before it that is there, with everything older. 0: nothing was lost. null: nobody looked,
-   * or something could not be told.
+   * Recovery point: time from the last write before the first missing one until the fault. 0 if nothing written before
+   * the fault was lost. Null if that is unknown.
    */
   readonly rpoSeconds: number | null
-  /** Nothing written before the fault is there: it is this much at least. */
+  /** True if even the oldest write is missing, so `rpoSeconds` is only a lower bound. */
   readonly atLeast?: true
 }
 
-/** Every figure of a drill. Times are those of the controller. */
+/** All measurements of a drill. Timestamps come from the controller's clock. */
 export interface DrillFigures {
   readonly faultAt?: string
   readonly detectedAt?: string
@@ -45,22 +48,22 @@ export interface DrillFigures {
   readonly failbackAt?: string
   readonly services: readonly ServiceFigures[]
   readonly losses: readonly LossFigures[]
-  /** T2 - T0, T3 - T2, T6 - T4 and so on. null: one of the two did not happen. */
+  /** Time from the fault until it was detected. Like the other durations, null if either event did not happen. */
   readonly detectionSeconds: number | null
   readonly decisionSeconds: number | null
-  /** Last service back less begin of the recovery. null also where it was back before that. */
+  /** Time from the start of the recovery until the last service was back. Null if the services were back earlier. */
   readonly workSeconds: number | null
-  /** From the last service back until every group has all its members again. */
+  /** Time from the last service being back until every quorum has all its members again. */
   readonly withoutSpareSeconds: number | null
   readonly redundancySeconds: number | null
-  /** At the last look a group had fewer members up than before the fault. */
+  /** True if a quorum still had fewer members up at the last check than before the fault. */
   readonly short?: true
 }
 
 type At<T> = T & { readonly at: string }
 const ms = (at: string): number => Date.parse(at)
 
-/** The figures of a drill from its events alone: a pure function, the same for a live drill and a journal read back. */
+/** Uses only the events, so a running drill and its saved journal give the same result. */
 export function drillFigures(events: readonly Event[], drill: Drill): DrillFigures {
   const phases = new Map(drill.phases.map(phase => [phase.id, phase.kind]))
   const begun = (kind: string): At<DrillEvent> | undefined =>
@@ -82,9 +85,9 @@ export function drillFigures(events: readonly Event[], drill: Drill): DrillFigur
     return tries.length === 0 ? [] : [serviceFigures(service, tries, faultAt, lastStruckAt, drill)]
   })
   const { fullAt, short } = faultAt === undefined ? {} : fullAgain(events, faultAt)
-  const backs = services.flatMap(one => one.backAt ?? [])
+  const backs = services.flatMap(metrics => metrics.backAt ?? [])
   const lastBack = backs.length === 0 ? undefined : backs.reduce((a, b) => (ms(a) > ms(b) ? a : b))
-  const hasBroken = services.some(one => one.firstFailedAt !== undefined)
+  const hasBroken = services.some(metrics => metrics.firstFailedAt !== undefined)
   return {
     ...(faultAt !== undefined && { faultAt }),
     ...(detectedAt !== undefined && { detectedAt }),
@@ -106,7 +109,7 @@ export function drillFigures(events: readonly Event[], drill: Drill): DrillFigur
   }
 }
 
-/** T0: when the first fault was sent to a host. Its intent is on record before it leaves, so it is never too late. */
+/** Returns the time when the first fault command was recorded. That happens before sending, so it is never too late. */
 function struckAt(events: readonly Event[], phases: ReadonlyMap<string, string>): string | undefined {
   let inFault = false
   for (const event of events) {
@@ -128,34 +131,34 @@ function triesOf(events: readonly Event[], service: Service): readonly Try[] {
 
 function serviceFigures(
   service: Service,
-  all: readonly Try[],
+  attempts: readonly Try[],
   faultAt: string | undefined,
   lastStruckAt: string | undefined,
   { canaries: { goodRun, everySeconds } }: Drill,
 ): ServiceFigures {
   const counts = {
     service,
-    tries: all.length,
-    failed: all.filter(one => one.ok === false).length,
-    unknown: all.filter(one => one.ok === null).length,
+    tries: attempts.length,
+    failed: attempts.filter(attempt => attempt.ok === false).length,
+    unknown: attempts.filter(attempt => attempt.ok === null).length,
   }
-  const known = all.filter(one => one.ok !== null)
-  const after = faultAt === undefined ? [] : known.filter(one => ms(one.at) >= ms(faultAt))
-  const first = after.findIndex(one => one.ok === false)
+  const known = attempts.filter(attempt => attempt.ok !== null)
+  const after = faultAt === undefined ? [] : known.filter(attempt => ms(attempt.at) >= ms(faultAt))
+  const first = after.findIndex(attempt => attempt.ok === false)
   const failed = after[first]
   if (faultAt === undefined || failed === undefined) {
-    const mostMs = (everySeconds[service] ?? 0) * 1000 * goodRun
-    const wasSeen = faultAt !== undefined && after.length > 0 && longestGap(all, faultAt) <= mostMs
-    return { ...counts, rtoSeconds: wasSeen ? 0 : null, outageSeconds: 0 }
+    const maxGapMs = (everySeconds[service] ?? 0) * 1000 * goodRun
+    const wasObserved = faultAt !== undefined && after.length > 0 && longestGap(attempts, faultAt) <= maxGapMs
+    return { ...counts, rtoSeconds: wasObserved ? 0 : null, outageSeconds: 0 }
   }
-  // Good tries between two strikes are no return where the later strike broke it again.
+  // Successes between two faults do not count as recovery if the later fault broke the service again.
   const isLater = ({ at }: Try): boolean => lastStruckAt !== undefined && ms(at) > ms(lastStruckAt)
-  const brokeAgain = after.some(one => isLater(one) && one.ok === false)
-  // What is tried seldom is called well by one good try (watch.ts), so the drill may end before there are more.
-  const least = service === 'pull' ? goodRun : 1
-  const isRun = (tries: readonly Try[]): boolean => tries.length >= least && tries.every(one => one.ok)
+  const brokeAgain = after.some(attempt => isLater(attempt) && attempt.ok === false)
+  // Push and metadata run rarely, so one success counts as healthy (see watch.ts) and the drill may end after it.
+  const minSuccesses = service === 'pull' ? goodRun : 1
+  const isRun = (attempts: readonly Try[]): boolean => attempts.length >= minSuccesses && attempts.every(attempt => attempt.ok)
   const back = after.findIndex(
-    (one, i) => i > first && (!brokeAgain || isLater(one)) && isRun(after.slice(i, i + goodRun)),
+    (attempt, i) => i > first && (!brokeAgain || isLater(attempt)) && isRun(after.slice(i, i + goodRun)),
   )
   const backAt = after[back]?.at
   return {
@@ -167,45 +170,48 @@ function serviceFigures(
   }
 }
 
-/** The longest time after the fault in which no try was under way whose end is known: the client was away, or the controller was. */
-function longestGap(tries: readonly Try[], faultAt: string): number {
-  let known = ms(faultAt)
+/** Returns the longest period after the fault without a conclusive attempt, for example while the client host was down. */
+function longestGap(attempts: readonly Try[], faultAt: string): number {
+  let observedUntilMs = ms(faultAt)
   let longest = 0
-  for (const { startedAt, at, ok } of tries) {
-    longest = Math.max(longest, ms(ok === null ? at : startedAt) - known)
-    if (ok !== null) known = Math.max(known, ms(at))
+  for (const { startedAt, at, ok } of attempts) {
+    longest = Math.max(longest, ms(ok === null ? at : startedAt) - observedUntilMs)
+    if (ok !== null) observedUntilMs = Math.max(observedUntilMs, ms(at))
   }
   return longest
 }
 
-/** From the start of each failed try that follows a good one to the end of the next good one. */
-function outage(tries: readonly Try[]): number {
-  let sum = 0
-  let from: string | undefined
-  for (const one of tries) {
-    if (one.ok === false) from ??= one.startedAt
-    else if (from !== undefined) {
-      sum += ms(one.at) - ms(from)
-      from = undefined
+/** Each outage lasts from the start of its first failed attempt to the end of the next successful one. */
+function outage(attempts: readonly Try[]): number {
+  let totalMs = 0
+  let outageStart: string | undefined
+  for (const attempt of attempts) {
+    if (attempt.ok === false) outageStart ??= attempt.startedAt
+    else if (outageStart !== undefined) {
+      totalMs += ms(attempt.at) - ms(outageStart)
+      outageStart = undefined
     }
   }
-  const last = tries.at(-1)
-  if (from !== undefined && last !== undefined) sum += ms(last.at) - ms(from)
-  return sum / 1000
+  const last = attempts.at(-1)
+  if (outageStart !== undefined && last !== undefined) totalMs += ms(last.at) - ms(outageStart)
+  return totalMs / 1000
 }
 
-/** T6: the first look after the fault that shows every group with as many up as it had before, after one that did not, or the first at all. */
+/**
+ * Finds when all quorums finally regained their size from before the fault. Returns `short` if they never did, and
+ * nothing if they never lost a member.
+ */
 function fullAgain(
   events: readonly Event[],
   faultAt: string,
 ): { readonly fullAt?: string; readonly short?: true } {
-  const looks = events.flatMap(event => (event.kind === 'quorums' ? [event] : []))
-  const before = looks.findLast(one => ms(one.at) < ms(faultAt)) ?? looks[0]
+  const snapshots = events.flatMap(event => (event.kind === 'quorums' ? [event] : []))
+  const before = snapshots.findLast(snapshot => ms(snapshot.at) < ms(faultAt)) ?? snapshots[0]
   if (!before) return {}
-  const isFull = (one: (typeof looks)[number]): boolean =>
-    Object.entries(before.groups).every(([name, { members }]) => (one.groups[name]?.up ?? 0) >= members)
-  const after = looks.filter(one => ms(one.at) >= ms(faultAt))
-  const lastShort = after.findLastIndex(one => !isFull(one))
+  const isFull = (snapshot: (typeof snapshots)[number]): boolean =>
+    Object.entries(before.groups).every(([name, { members }]) => (snapshot.groups[name]?.up ?? 0) >= members)
+  const after = snapshots.filter(snapshot => ms(snapshot.at) >= ms(faultAt))
+  const lastShort = after.findLastIndex(snapshot => !isFull(snapshot))
   if (lastShort === -1) return {}
   const full = after[lastShort + 1]
   return full === undefined ? { short: true } : { fullAt: full.at }
@@ -217,7 +223,7 @@ function lossOf(
   of: LossFigures['of'],
   faultAt: string | undefined,
 ): LossFigures {
-  const there = new Map(
+  const isPresentByTag = new Map(
     events.flatMap(event =>
       event.kind === 'found' && event.service === service ? [[event.tag, event.there] as const] : [],
     ),
@@ -227,15 +233,15 @@ function lossOf(
       ? [{ tag: event.tag, at: event.at }]
       : [],
   )
-  const before = faultAt === undefined ? written : written.filter(one => ms(one.at) <= ms(faultAt))
-  const state = (tag: string): boolean | null => there.get(tag) ?? null
-  const lost = written.filter(one => state(one.tag) === false).map(one => one.tag)
-  const unknown = written.filter(one => state(one.tag) === null).length
+  const before = faultAt === undefined ? written : written.filter(write => ms(write.at) <= ms(faultAt))
+  const isPresent = (tag: string): boolean | null => isPresentByTag.get(tag) ?? null
+  const lost = written.filter(write => isPresent(write.tag) === false).map(write => write.tag)
+  const unknown = written.filter(write => isPresent(write.tag) === null).length
   const counts = { of, before: before.length, after: written.length - before.length, lost, unknown }
   if (faultAt === undefined || before.length === 0) return { ...counts, rpoSeconds: null }
-  const firstBad = before.findIndex(one => state(one.tag) !== true)
+  const firstBad = before.findIndex(write => isPresent(write.tag) !== true)
   if (firstBad === -1) return { ...counts, rpoSeconds: 0 }
-  if (before.slice(firstBad).every(one => state(one.tag) === null)) return { ...counts, rpoSeconds: null }
+  if (before.slice(firstBad).every(write => isPresent(write.tag) === null)) return { ...counts, rpoSeconds: null }
   const newest = before[firstBad - 1]
   return newest === undefined
     ? { ...counts, rpoSeconds: between(before[0]?.at, faultAt), atLeast: true }
@@ -246,13 +252,12 @@ function between(from: string | undefined, to: string | undefined): number | nul
   return from === undefined || to === undefined ? null : (ms(to) - ms(from)) / 1000
 }
 
-/** The same where the second moment may have come first: then there was nothing between them to measure. */
 function notBefore(from: string | undefined, to: string | undefined): number | null {
   const seconds = between(from, to)
   return seconds !== null && seconds < 0 ? null : seconds
 }
 
-/** One objective with what was measured. `met` null: it could not be told. */
+/** An objective and its measured value. `met` is null if the result is unknown. */
 export interface Verdict {
   readonly objective: string
   readonly targetSeconds: number
@@ -260,7 +265,7 @@ export interface Verdict {
   readonly met: boolean | null
 }
 
-/** What the drill set out to show, against what it showed. Objectives that nothing was measured for are not met, but not missed either. */
+/** Compares the measurements with the drill's objectives. An objective without a measurement is neither met nor missed. */
 export function verdicts(figures: DrillFigures, { objectives }: Drill): readonly Verdict[] {
   const { rtoSeconds, redundancySeconds, rpoSeconds, detectSeconds } = objectives
   const verdict = (
@@ -276,14 +281,14 @@ export function verdicts(figures: DrillFigures, { objectives }: Drill): readonly
   })
   return [
     ...Object.entries(rtoSeconds).map(([service, target]) => {
-      const own = figures.services.find(one => one.service === service)
-      return verdict(`RTO ${service}`, target, own?.rtoSeconds ?? null, own?.firstFailedAt !== undefined)
+      const metrics = figures.services.find(entry => entry.service === service)
+      return verdict(`RTO ${service}`, target, metrics?.rtoSeconds ?? null, metrics?.firstFailedAt !== undefined)
     }),
     ...(redundancySeconds === undefined
       ? []
       : [verdict('RTO redundancy', redundancySeconds, figures.redundancySeconds, figures.short)]),
     ...Object.entries(rpoSeconds).map(([of, target]) =>
-      verdict(`RPO ${of}`, target, figures.losses.find(one => one.of === of)?.rpoSeconds ?? null),
+      verdict(`RPO ${of}`, target, figures.losses.find(entry => entry.of === of)?.rpoSeconds ?? null),
     ),
     ...(detectSeconds === undefined ? [] : [verdict('detection', detectSeconds, figures.detectionSeconds)]),
   ]

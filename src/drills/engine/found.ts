@@ -1,24 +1,23 @@
 import { type CanaryContext, tryOnce } from './canaries.ts'
 import type { DrillState } from './state.ts'
 
-/** So many are looked for at a time. */
 const AT_ONCE = 4
 
-/** Looks for everything that canaries were told is kept, and has not been looked for yet. What could not be told is said to be so. */
-export async function lookForWritten(place: CanaryContext, { written, found }: DrillState): Promise<void> {
-  const { canaries, record } = place
-  const open = written.filter(one => !found.has(`${one.service} ${one.tag}`))
-  const next = open.values()
-  const look = async (): Promise<void> => {
-    for (const { service, tag, digest } of next) {
+/** Checks whether each write that the registry acknowledged still exists. Skips writes that were already checked. */
+export async function lookForWritten(context: CanaryContext, { written, found }: DrillState): Promise<void> {
+  const { canaries, record } = context
+  const unchecked = written.filter(write => !found.has(`${write.service} ${write.tag}`))
+  const queue = unchecked.values()
+  const checkQueued = async (): Promise<void> => {
+    for (const { service, tag, digest } of queue) {
       const line = service === 'push' ? canaries.find(tag, digest) : canaries.findMetadata(tag)
-      let seen = await tryOnce(line, place)
-      // A try may fail for reasons of its own; what the service says is not there, is not.
-      for (let again = 0; again < 2 && seen?.ok !== true && seen?.detail !== 'absent'; again += 1)
-        seen = await tryOnce(line, place)
-      const there = seen?.ok === true ? true : seen?.detail === 'absent' ? false : null
+      let result = await tryOnce(line, context)
+      // Retry twice after an error, but not after a definite "absent" from the registry.
+      for (let retry = 0; retry < 2 && result?.ok !== true && result?.detail !== 'absent'; retry += 1)
+        result = await tryOnce(line, context)
+      const there = result?.ok === true ? true : result?.detail === 'absent' ? false : null
       record({ kind: 'found', service, tag, there })
     }
   }
-  await Promise.all(Array.from({ length: AT_ONCE }, look))
+  await Promise.all(Array.from({ length: AT_ONCE }, checkQueued))
 }

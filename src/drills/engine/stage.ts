@@ -7,27 +7,26 @@ import type { Groups, Watch } from './watch.ts'
 import type { Event } from '../../run/event.ts'
 import { passedMs, type Sessions, type World } from '../../run/world.ts'
 
-/** The plan of one phase, for what is there when it begins. */
 export interface PhasePlan {
   readonly plan: Plan
   readonly observed: { readonly facts: Facts; readonly refs: readonly FactRef[] }
-  /** Steps that break something, with the fault's id. */
+  /** Steps that inject a fault, each with the fault's id. */
   readonly faults: readonly { readonly step: StepId; readonly fault: string; readonly host: HostName }[]
 }
 
-/** What a person says. `afterSeconds`: how long they took, where nobody is there to take it. */
+/** A person's reply to a prompt. `afterSeconds` is the response time to simulate in a rehearsal. */
 export interface Answer {
   readonly by: string
   readonly answer: Json
   readonly afterSeconds?: number
 }
 
-/** Nobody was there to answer. */
+/** Thrown when a phase needs an answer from a person and gets none. */
 export class Unanswered extends Error {
   override readonly name = 'Unanswered'
 }
 
-/** Everything that a drill needs of the outside, handed in. */
+/** The dependencies that the caller provides to run a drill. */
 export interface DrillStage {
   readonly id: string
   readonly drill: Drill
@@ -39,12 +38,12 @@ export interface DrillStage {
   readonly quorums: readonly Quorum[]
   readonly past: readonly Event[]
   readonly emit: (event: Event) => void
-  /** Aborted: the drill stops where it is; its faults are left to `drill stop` and the timers. */
+  /** Stops the drill immediately. Active faults are left to `drill stop` and the undo timers. */
   readonly signal: AbortSignal
   readonly width: number
-  /** As in `execute`: hosts that would know of everything this drill ever began there. */
+  /** Hosts whose job records cover everything this drill has started there. Passed on to `execute`. */
   readonly continued?: ReadonlySet<HostName>
-  /** @throws Error that says why there is no plan (a recipe that does not fit what is seen) */
+  /** @throws Error if no plan can be made, for example if the recipe does not fit the state of the hosts */
   readonly planOf: (phase: Phase, run: string) => Promise<PhasePlan>
   readonly undoPlan: (
     faults: readonly { readonly fault: string; readonly host: HostName }[],
@@ -53,13 +52,13 @@ export interface DrillStage {
   /** @throws Unanswered */
   readonly answer: (phase: Phase) => Promise<Answer>
   readonly isBusinessHours: () => boolean | null
-  /** How often groups and faults are looked at. */
+  /** Interval between checks of quorums and faults. */
   readonly watchSeconds: number
-  /** The longest sleep from which nobody can be woken: short where time is real. */
+  /** Maximum length of one uninterruptible sleep. Short when running in real time. */
   readonly napMs: number
 }
 
-/** A phase that came to no good end. */
+/** Thrown when a phase fails or is stopped. */
 export class PhaseEnd extends Error {
   readonly outcome: Exclude<PhaseOutcome, 'done'>
   constructor(outcome: Exclude<PhaseOutcome, 'done'>, message: string) {
@@ -68,7 +67,6 @@ export class PhaseEnd extends Error {
   }
 }
 
-/** What the phases of a drill share. */
 export interface Parts {
   readonly stage: DrillStage
   readonly events: readonly Event[]
@@ -81,22 +79,21 @@ export interface Parts {
 
 const POLL_MS = 1_000
 
-/** Waits until it is so. @throws PhaseEnd when the drill is to stop meanwhile */
+/** Returns false on timeout. @throws PhaseEnd if the drill is stopped while waiting */
 export async function until(
-  holds: () => boolean,
+  condition: () => boolean,
   seconds: number,
   world: World,
   signal: AbortSignal,
 ): Promise<boolean> {
   const endMs = passedMs(world.clock) + seconds * 1000
   for (;;) {
-    if (holds()) return true
+    if (condition()) return true
     if (passedMs(world.clock) >= endMs) return false
     await pause(POLL_MS, world, signal)
   }
 }
 
-/** @throws PhaseEnd when the drill is to stop meanwhile */
 export async function pause(
   ms: number,
   world: World,
@@ -112,7 +109,7 @@ export async function pause(
   }
 }
 
-/** Groups in words: 'db 2/3, raft 3/3'. */
+/** Formats member counts, as in 'db 2/3, raft 3/3'. */
 export function groupWords(groups: Groups): string {
   return Object.entries(groups)
     .map(([name, { up, members }]) => `${name} ${up}/${members}`)

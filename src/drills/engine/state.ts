@@ -3,7 +3,7 @@ import type { HostName } from '../../plan/step.ts'
 import { isDrillEvent } from '../../run/drillEvent.ts'
 import type { Event } from '../../run/event.ts'
 
-/** What a canary wrote and the service said it has. */
+/** A test write that the registry acknowledged. */
 export interface Written {
   readonly service: Service
   readonly tag: string
@@ -11,24 +11,23 @@ export interface Written {
   readonly at: string
 }
 
-/** How far a drill is, by its events alone: what a drill that is gone on with needs to know. */
+/** Progress of a drill, derived from its events. Used to resume the drill. */
 export interface DrillState {
-  /** Phases that ended well. */
+  /** Ids of the phases that completed successfully. */
   readonly done: ReadonlySet<string>
-  /** Faults that are on, as far as is known. */
+  /** Faults that are active according to the events. */
   readonly faults: readonly { readonly fault: string; readonly host: HostName }[]
-  /** Hosts that stay off though their faults are undone, since a recovery went on without them, and that no step has taken in again. */
+  /** Hosts that a recovery abandoned and no later step has rejoined. They stay off even after their faults are undone. */
   readonly off: readonly HostName[]
-  /** The next number of each canary. */
+  /** Next sequence number for each test client. */
   readonly next: { readonly [service in Service]: number }
   readonly written: readonly Written[]
-  /** Looked for already, after the recovery. */
+  /** Writes that were already verified after the recovery, as 'SERVICE TAG'. */
   readonly found: ReadonlySet<string>
   readonly startedAt?: string
   readonly ended?: string
 }
 
-/** Folds a drill's events, live or read back. Pure. */
 export function drillState(events: readonly Event[]): DrillState {
   const done = new Set<string>()
   const faults = new Map<string, HostName>()
@@ -82,7 +81,7 @@ export function drillState(events: readonly Event[]): DrillState {
   }
 }
 
-/** The events of one run within a drill: those behind its `run-started`, up to the next run's. */
+/** Returns the step events from this run's `run-started` up to the start of the next run. */
 export function eventsOfRun(events: readonly Event[], run: string): readonly Event[] {
   let current = ''
   return events.filter(event => {

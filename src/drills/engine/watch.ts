@@ -11,20 +11,20 @@ export interface Groups {
   readonly [name: string]: { readonly up: number; readonly members: number }
 }
 
-/** What is known right now of services and groups, and for how long something has been wrong. */
+/** Tracks the health of services and quorums during a drill, and how long each problem has lasted. */
 export interface Watch {
-  /** Looks at all groups anew. A group of which nothing could be told stays as it was. */
+  /** Queries the hosts for quorum members and faults. Keeps the previous counts if no host answers. */
   readonly look: () => Promise<Groups>
   readonly groups: () => Groups
-  /** Takes note of an event: canaries' tries, faults. */
+  /** Updates the tracked state from a canary, fault or quorum event. */
   readonly note: (event: DrillEvent, nowMs: number) => void
-  /** So many good tries of every service in a row, since the last fault. */
+  /** True if every service has had enough consecutive successes since the last fault. */
   readonly servicesAreGood: () => boolean
   readonly groupsAreFull: () => boolean
   readonly groupsHaveMajority: () => boolean
-  /** A rule that has been broken for long enough; undefined: none. */
+  /** Returns an abort rule whose condition has held for its full duration, if any. */
   readonly broken: (nowMs: number) => AbortRule | undefined
-  /** What was seen to be wrong since the first fault, in words; undefined: nothing. */
+  /** Describes the first problem observed since a fault was injected, if any. */
   readonly trouble: () => string | undefined
 }
 
@@ -34,36 +34,35 @@ export interface WatchContext {
   readonly world: World
   readonly sessions: Sessions
   readonly record: (event: DrillEvent) => void
-  /** Faults that are on, by id, with their hosts. */
+  /** Returns the active faults and their hosts. */
   readonly faults: () => readonly { readonly fault: string; readonly host: HostName }[]
-  /** The groups as they were before the first fault, where the drill is gone on with. */
+  /** Member counts from before the first fault. Set when resuming a drill. */
   readonly before?: Groups
 }
 
-/** Fact that tells the faults of a host: `{id: {state, by}}`. */
 export const FAULTS = 'drill.faults'
 
-/** The faults that a host knows of, by id; undefined where it could not be asked. */
+/** Returns a host's faults by id, or undefined if the host could not be queried. */
 export function faultsSeen(
   facts: Facts,
   host: HostName,
 ):
   | { readonly [id: string]: { readonly state: string; readonly by?: string; readonly off?: true } }
   | undefined {
-  const seen = facts.get(factKey({ fact: FAULTS, host }))
-  return seen === undefined ? undefined : ((seen ?? {}) as ReturnType<typeof faultsSeen>)
+  const observed = facts.get(factKey({ fact: FAULTS, host }))
+  return observed === undefined ? undefined : ((observed ?? {}) as ReturnType<typeof faultsSeen>)
 }
 
-export function createWatch(place: WatchContext): Watch {
-  const { drill, quorums, world, sessions, record, faults } = place
-  const refs = unique(quorums.flatMap(one => one.voters.flatMap(voter => [voter.member, voter.up])))
+export function createWatch(context: WatchContext): Watch {
+  const { drill, quorums, world, sessions, record, faults } = context
+  const refs = unique(quorums.flatMap(quorum => quorum.voters.flatMap(voter => [voter.member, voter.up])))
   let known: Groups = {}
-  let baseline = place.before
-  const inARow = new Map<Service, number>()
-  const untried = new Map<Service, number>()
+  let baseline = context.before
+  const successStreaks = new Map<Service, number>()
+  const unknownStreaks = new Map<Service, number>()
   const failing = new Map<Service, number>()
-  const since = new Map<AbortRule, number>()
-  let struck = false
+  const violatedSinceMs = new Map<AbortRule, number>()
+  let isFaultInjected = false
   let trouble: string | undefined
   const wanted = (Object.keys(drill.canaries.everySeconds) as Service[]).filter(
     service => drill.canaries.everySeconds[service] !== undefined,
@@ -75,10 +74,10 @@ export function createWatch(place: WatchContext): Watch {
   }
   return {
     async look() {
-      const on = faults()
-      const asked = [...refs, ...[...new Set(on.map(one => one.host))].map(host => ({ fact: FAULTS, host }))]
+      const activeFaults = faults()
+      const asked = [...refs, ...[...new Set(activeFaults.map(active => active.host))].map(host => ({ fact: FAULTS, host }))]
       const { facts } = await observe(asked, world, sessions)
-      // Nobody answered: then nothing is known, which is not the same as nobody being up.
+      // If no host answered, the counts are unknown rather than zero.
       if (refs.some(ref => facts.has(factKey(ref)))) {
         known = Object.fromEntries(
           Object.entries(margins(quorums, facts)).map(([name, { up, members }]) => [name, { up, members }]),
@@ -86,49 +85,49 @@ export function createWatch(place: WatchContext): Watch {
         baseline ??= known
         record({ kind: 'quorums', groups: known })
       }
-      for (const { fault, host } of on) {
-        const mine = faultsSeen(facts, host)?.[fault]
-        if (mine?.state !== 'undone') continue
-        const by = mine.by === 'timer' ? 'timer' : mine.by === 'drill' ? 'drill' : 'stop'
-        record({ kind: 'fault', fault, host, state: 'undone', by, ...(mine.off && { off: true }) })
+      for (const { fault, host } of activeFaults) {
+        const status = faultsSeen(facts, host)?.[fault]
+        if (status?.state !== 'undone') continue
+        const by = status.by === 'timer' ? 'timer' : status.by === 'drill' ? 'drill' : 'stop'
+        record({ kind: 'fault', fault, host, state: 'undone', by, ...(status.off && { off: true }) })
       }
       return known
     },
     groups: () => known,
     note(event, nowMs) {
       if (event.kind === 'fault' && event.state === 'on') {
-        struck = true
-        inARow.clear()
+        isFaultInjected = true
+        successStreaks.clear()
       }
       if (event.kind === 'canary') {
-        // Of what nobody could try for so long nothing is known any more.
-        const times = event.ok === null ? (untried.get(event.service) ?? 0) + 1 : 0
-        untried.set(event.service, times)
-        if (times >= drill.canaries.goodRun) inARow.delete(event.service)
+        // After too many inconclusive attempts, earlier successes no longer count.
+        const times = event.ok === null ? (unknownStreaks.get(event.service) ?? 0) + 1 : 0
+        unknownStreaks.set(event.service, times)
+        if (times >= drill.canaries.goodRun) successStreaks.delete(event.service)
       }
       if (event.kind === 'canary' && event.ok !== null) {
-        inARow.set(event.service, event.ok ? (inARow.get(event.service) ?? 0) + 1 : 0)
+        successStreaks.set(event.service, event.ok ? (successStreaks.get(event.service) ?? 0) + 1 : 0)
         if (event.ok) failing.delete(event.service)
         else if (!failing.has(event.service)) failing.set(event.service, nowMs)
-        if (!event.ok && struck) trouble ??= `${event.service} fails: ${event.detail ?? 'no reason given'}`
+        if (!event.ok && isFaultInjected) trouble ??= `${event.service} fails: ${event.detail ?? 'no reason given'}`
       }
-      if (event.kind === 'quorums' && struck)
+      if (event.kind === 'quorums' && isFaultInjected)
         for (const [name, { up, members }] of Object.entries(event.groups)) {
-          // A group that is lost whole has no members any more: it is short of those that it had.
+          // A completely lost group reports zero members, so also compare with its original size.
           const wanted = Math.max(members, baseline?.[name]?.members ?? 0)
           if (up < wanted) trouble ??= `${name}: ${up} of ${wanted} are up`
         }
       for (const rule of drill.abortWhen) {
-        if (!isBroken(rule)) since.delete(rule)
-        else if (!since.has(rule)) since.set(rule, nowMs)
+        if (!isBroken(rule)) violatedSinceMs.delete(rule)
+        else if (!violatedSinceMs.has(rule)) violatedSinceMs.set(rule, nowMs)
       }
     },
     servicesAreGood: () =>
       wanted.every(
-        service => (inARow.get(service) ?? 0) >= (service === 'pull' ? drill.canaries.goodRun : 1),
+        service => (successStreaks.get(service) ?? 0) >= (service === 'pull' ? drill.canaries.goodRun : 1),
       ),
     groupsAreFull: () => {
-      // A member that was removed is missing, although the group that is left is whole. One without members is not there at all.
+      // Compare with the original sizes: a group that has shrunk is not full. A group without members does not exist.
       const all = Object.entries(baseline ?? {})
       return (
         all.length > 0 && all.every(([name, { members }]) => members > 0 && (known[name]?.up ?? 0) >= members)
@@ -140,18 +139,17 @@ export function createWatch(place: WatchContext): Watch {
     },
     broken: nowMs =>
       drill.abortWhen.find(rule => {
-        const from = since.get(rule)
-        return struck && from !== undefined && nowMs - from >= rule.forSeconds * 1000
+        const from = violatedSinceMs.get(rule)
+        return isFaultInjected && from !== undefined && nowMs - from >= rule.forSeconds * 1000
       }),
     trouble: () => trouble,
   }
 }
 
-/** A rule in words. */
 export function ruleWords(rule: AbortRule): string {
-  const what =
+  const condition =
     rule.canary === undefined
       ? `fewer than ${rule.below ?? 1} of ${rule.quorum ?? ''} are up`
       : `${rule.canary} fails`
-  return `${what} for ${rule.forSeconds} s`
+  return `${condition} for ${rule.forSeconds} s`
 }

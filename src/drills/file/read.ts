@@ -13,21 +13,21 @@ import { shapeProblems } from '../../playbook/shape.ts'
 import validate from '../../playbook/validateDrill.gen.js'
 import { parseYaml } from '../../playbook/yaml.ts'
 
-/** A drill's file as read. `file` is there when every part of it is of the type it should be. */
+/** Result of parsing a drill file. `file` is set only if all values have the right types. */
 export interface ReadDrill {
   readonly path: string
   readonly diagnostics: readonly Diagnostic[]
   readonly file?: DrillFile
-  /** Of the values: a comment or another order of keys does not change it. */
+  /** Hash of the parsed values. Comments and key order do not affect it. */
   readonly digest?: Digest
-  /** Puts later findings (hosts that are not in the playbook) to their places. */
+  /** Adds file positions to findings from later checks, such as unknown host names. */
   readonly place: (findings: readonly Finding[]) => readonly Diagnostic[]
 }
 
 const kind = { schema: schema as unknown as Schema, name: 'drill' }
 const nowhere: Placed = { value: null, range: { start: 0, end: 0 } }
 
-/** Reads a drill's file. Never throws for what is in it. */
+/** Reads a drill file. Problems are returned as diagnostics, never thrown. */
 export function loadDrill(path: string): ReadDrill {
   const text = readText(path, 'name a drill; `playbooks/drills/lb-loss.yml` is an example')
   if (typeof text === 'string') return readDrill(text, path)
@@ -38,14 +38,13 @@ export function loadDrill(path: string): ReadDrill {
   }
 }
 
-/** The same for a text that is already there. */
 export function readDrill(source: string, path: string): ReadDrill {
   const at = { file: path, source, lines: linesOf(source) }
   const { root, problems } = parseYaml(source)
-  const isRight = root !== undefined && validate(root.value)
+  const isValid = root !== undefined && validate(root.value)
   const shape =
-    root === undefined || isRight
-      ? { problems: [], isTyped: isRight }
+    root === undefined || isValid
+      ? { problems: [], isTyped: isValid }
       : shapeProblems(validate.errors ?? [], root, source, kind)
   const diagnostics = sorted(
     [...problems, ...shape.problems].map(problem =>

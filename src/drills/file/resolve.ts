@@ -7,10 +7,12 @@ import type { Topology } from '../../playbook/topology.ts'
 
 type Path = readonly (string | number)[]
 type PhaseFile = DrillFile['phases'][number]
+type ReportError = (code: string, path: Path, message: string, help: string) => void
+type SelectHosts = (selector: Hosts | undefined, path: Path) => readonly HostName[]
 
 const units: { readonly [unit: string]: number } = { s: 1, m: 60, h: 3600, d: 86_400 }
 
-/** '1h30m' as seconds; the schema has seen to its form. */
+/** Converts a duration such as '1h30m' to seconds. The format must already be validated. */
 export function seconds(text: string): number {
   return [...text.matchAll(/(\d+)([smhd])/g)].reduce(
     (sum, [, count, unit = '']) => sum + Number(count) * (units[unit] ?? 0),
@@ -19,8 +21,8 @@ export function seconds(text: string): number {
 }
 
 /**
- * A drill's file as meant: hosts for roles and sites, seconds for times, defaults filled in. Pure.
- * @param recipes ids of what may be done in `recover` and `failback`
+ * Resolves roles and sites to hosts, converts durations to seconds and fills in defaults.
+ * @param recipes recipe names that `recover` and `failback` phases may use
  */
 export function resolveDrill(
   file: DrillFile,
@@ -28,73 +30,38 @@ export function resolveDrill(
   recipes: readonly string[],
 ): { readonly drill: Drill; readonly findings: readonly Finding[] } {
   const findings: Finding[] = []
-  const say = (code: string, path: Path, message: string, help: string): void =>
-    void findings.push({ code, severity: 'error', path, message, help })
-  const hostsOf = (one: Hosts | undefined, path: Path): readonly HostName[] => {
-    if (one === undefined) return []
-    const all = Object.keys(topology.hosts)
-    for (const [key, name] of [
-      ['host', one.host] as const,
-      ...(one.hosts ?? []).map(name => ['hosts', name] as const),
-    ])
-      if (name !== undefined && !all.includes(name))
-        say(
-          'RB0950',
-          [...path, key],
-          `'${name}' is no host of ${topology.name}`,
-          suggestion(name, all, 'hosts'),
-        )
-    const roles = Object.keys(topology.roles)
-    if (one.role !== undefined && !roles.includes(one.role))
-      say(
-        'RB0951',
-        [...path, 'role'],
-        `'${one.role}' is no role of ${topology.name}`,
-        suggestion(one.role, roles, 'roles'),
-      )
-    const sites = [...new Set(Object.values(topology.hosts).flatMap(host => host.site ?? []))]
-    if (one.site !== undefined && !sites.includes(one.site))
-      say(
-        'RB0952',
-        [...path, 'site'],
-        `'${one.site}' is no site of ${topology.name}`,
-        suggestion(one.site, sites, 'sites'),
-      )
-    const named = [...(one.host === undefined ? [] : [one.host]), ...(one.hosts ?? [])]
-    const chosen = all.filter(
-      name =>
-        (named.length === 0 || named.includes(name)) &&
-        (one.role === undefined || topology.roles[one.role]?.includes(name) === true) &&
-        (one.site === undefined || topology.hosts[name]?.site === one.site),
-    )
-    const kept = one.last === undefined ? chosen : chosen.slice(-one.last)
-    if (kept.length === 0 && !findings.some(({ path: at }) => at.join('.').startsWith(path.join('.'))))
-      say('RB0953', path, 'no host is all of this', 'name a host, or a role and a site that meet')
-    return kept
-  }
-  const phases = phasesOf(file, hostsOf, recipes, say)
+const report: ReportError = (code, path, message, help) => void findings.push({ code, severity: 'error', path, message, help })
+const hostsOf: SelectHosts = (selector, path) => {
+if (selector === undefined) return []
+checkSelectorNames(selector, path, topology, report)
+const selected = matchHosts(selector, topology)
+if (selected.length === 0 && !findings.some(finding => finding.path.join('.').startsWith(path.join('.'))))
+report('RB0953', path, 'no host matches this selection', 'name a host, or a role and a site that have hosts in common')
+return selected
+}
+const phases = phasesOf(file, hostsOf, recipes, report)
   const { canaries = {}, objectives = {}, guards = {}, roles = {} } = file
   const from = canaries.from ?? clientOf(topology, phases)
   if (topology.hosts[from] === undefined)
-    say(
+    report(
       'RB0950',
       ['canaries', 'from'],
-      `'${from}' is no host of ${topology.name}`,
+      `'${from}' is not a host of ${topology.name}`,
       suggestion(from, Object.keys(topology.hosts), 'hosts'),
     )
-  if (phases.some(phase => phase.kind === 'fault' && phase.faults.some(one => one.hosts.includes(from))))
+  if (phases.some(phase => phase.kind === 'fault' && phase.faults.some(fault => fault.hosts.includes(from))))
     findings.push({
       code: 'RB0956',
       severity: 'warning',
       path: ['canaries'],
-      message: `the canaries run on ${from}, which the drill breaks: an outage of theirs may not be one of the service`,
+      message: `the canaries (test clients) run on ${from}, which the drill breaks, so they may fail while the registry still works`,
       help: "name another host as 'canaries.from'",
     })
   if (topology.dtr === undefined && topology.registry === undefined)
-    say(
+    report(
       'RB0957',
       ['cluster'],
-      `${topology.name} has no registry, so there is nothing that canaries could try`,
+      `${topology.name} has no registry, so the drill has nothing to measure`,
       "name a playbook with 'dtr' or 'registry'",
     )
   const { excluded = [], ...people } = roles
@@ -116,20 +83,7 @@ export function resolveDrill(
     roles: people,
     excluded,
     require: guards.require ?? ['quorums-full', 'canaries-good'],
-    abortWhen: (guards.abortWhen ?? []).map((rule, i): AbortRule => {
-      if ((rule.quorum === undefined) === (rule.canary === undefined))
-        say(
-          'RB0958',
-          ['guards', 'abortWhen', i],
-          'a rule names a quorum or a canary',
-          'as in { canary: pull, for: 10m } or { quorum: swarm raft, below: 2 }',
-        )
-      return {
-        ...(rule.quorum !== undefined && { quorum: rule.quorum, below: rule.below ?? 1 }),
-        ...(rule.canary !== undefined && { canary: rule.canary }),
-        forSeconds: seconds(rule.for ?? '60s'),
-      }
-    }),
+abortWhen: resolveAbortRules(guards, report),
     maxDurationSeconds: seconds(guards.maxDuration ?? '8h'),
     canaries: {
       from,
@@ -145,6 +99,38 @@ export function resolveDrill(
   return { drill, findings }
 }
 
+function resolveAbortRules({ abortWhen = [] }: NonNullable<DrillFile['guards']>, report: ReportError): readonly AbortRule[] {
+return abortWhen.map((rule, i) => {
+if ((rule.quorum === undefined) === (rule.canary === undefined))
+report('RB0958', ['guards', 'abortWhen', i], 'an abortWhen rule must name either a quorum or a canary', 'as in { canary: pull, for: 10m } or { quorum: swarm raft, below: 2 }')
+return {
+...(rule.quorum !== undefined && { quorum: rule.quorum, below: rule.below ?? 1 }),
+...(rule.canary !== undefined && { canary: rule.canary }),
+forSeconds: seconds(rule.for ?? '60s'),
+}
+})
+}
+
+function checkSelectorNames(selector: Hosts, path: Path, topology: Topology, report: ReportError): void {
+const check = (code: string, key: string, noun: string, name: string | undefined, known: string[]) => {
+if (name === undefined || known.includes(name)) return
+const message = `'${name}' is not a ${noun} of ${topology.name}`
+report(code, [...path, key], message, suggestion(name, known, `${noun}s`))
+}
+const hosts = Object.keys(topology.hosts)
+const sites = [...new Set(Object.values(topology.hosts).flatMap(host => host.site ?? []))]
+check('RB0950', 'host', 'host', selector.host, hosts)
+for (const name of selector.hosts ?? []) check('RB0950', 'hosts', 'host', name, hosts)
+check('RB0951', 'role', 'role', selector.role, Object.keys(topology.roles))
+check('RB0952', 'site', 'site', selector.site, sites)
+}
+
+function matchHosts({ host, hosts = [], role, site, last }: Hosts, topology: Topology): readonly HostName[] {
+const named = host === undefined ? hosts : [host, ...hosts]
+const matching = Object.keys(topology.hosts).filter(name => (named.length === 0 || named.includes(name)) && (role === undefined || topology.roles[role]?.includes(name) === true) && (site === undefined || topology.hosts[name]?.site === site))
+return last === undefined ? matching : matching.slice(-last)
+}
+
 function secondsOfAll(texts: { readonly [name: string]: string | undefined }): {
   readonly [name: string]: number
 } {
@@ -153,10 +139,10 @@ function secondsOfAll(texts: { readonly [name: string]: string | undefined }): {
   )
 }
 
-/** A worker that the drill does not break, else any host that carries an engine or the open registry: all of these have curl. */
+/** Prefers a worker that the drill does not break, then any Docker or registry host, because those have curl. */
 function clientOf({ ucp, docker, registry, hosts }: Topology, phases: readonly Phase[]): HostName {
   const broken = new Set(
-    phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults.flatMap(one => one.hosts) : [])),
+    phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults.flatMap(fault => fault.hosts) : [])),
   )
   const order = [...(ucp?.workers ?? []), ...docker.hosts, ...(registry?.hosts ?? []), ...Object.keys(hosts)]
   return order.find(host => !broken.has(host)) ?? order[0] ?? ''
@@ -164,85 +150,83 @@ function clientOf({ ucp, docker, registry, hosts }: Topology, phases: readonly P
 
 function phasesOf(
   file: DrillFile,
-  hostsOf: (one: Hosts | undefined, path: Path) => readonly HostName[],
-  recipes: readonly string[],
-  say: (code: string, path: Path, message: string, help: string) => void,
+hostsOf: SelectHosts, recipes: readonly string[], report: ReportError,
 ): readonly Phase[] {
   const used = new Map<string, number>()
-  return file.phases.map((one, i): Phase => {
-    const kind = Object.keys(one)[0] as keyof PhaseFile
-    const own = one[kind] ?? {}
-    const name = own.id ?? kind
+  return file.phases.map((entry, i): Phase => {
+    const kind = Object.keys(entry)[0] as keyof PhaseFile
+    const settings = entry[kind] ?? {}
+    const name = settings.id ?? kind
     const times = (used.get(name) ?? 0) + 1
     used.set(name, times)
-    if (times > 1 && own.id !== undefined)
-      say(
+    if (times > 1 && settings.id !== undefined)
+      report(
         'RB0954',
         ['phases', i, kind, 'id'],
         `two phases are called '${name}'`,
         'give one of them another name',
       )
-    const head = {
+    const common = {
       id: times === 1 ? name : `${name}-${times}`,
-      title: own.title ?? titles[kind],
-      ...(own.checkpoint !== undefined && { checkpoint: own.checkpoint }),
-      ...(own.planned !== undefined && { plannedSeconds: seconds(own.planned) }),
+      title: settings.title ?? titles[kind],
+      ...(settings.checkpoint !== undefined && { checkpoint: settings.checkpoint }),
+      ...(settings.planned !== undefined && { plannedSeconds: seconds(settings.planned) }),
     }
     const path: Path = ['phases', i, kind]
-    if (one.fault)
+    if (entry.fault)
       return {
-        ...head,
+        ...common,
         kind: 'fault',
-        faults: one.fault.faults.map((fault, j) => faultOf(fault, [...path, 'faults', j], hostsOf, say)),
+        faults: entry.fault.faults.map((fault, j) => faultOf(fault, [...path, 'faults', j], hostsOf, report)),
       }
-    if (one.backup) return { ...head, kind: 'backup' }
-    if (one.detect)
+    if (entry.backup) return { ...common, kind: 'backup' }
+    if (entry.detect)
       return {
-        ...head,
+        ...common,
         kind: 'detect',
-        by: one.detect.by ?? 'monitor',
-        prompt: one.detect.prompt ?? 'How did you notice, and who was told?',
-        timeoutSeconds: seconds(one.detect.timeout ?? '30m'),
+        by: entry.detect.by ?? 'monitor',
+        prompt: entry.detect.prompt ?? 'How did you notice, and who was told?',
+        timeoutSeconds: seconds(entry.detect.timeout ?? '30m'),
       }
-    if (one.declare)
+    if (entry.declare)
       return {
-        ...head,
+        ...common,
         kind: 'declare',
-        prompt: one.declare.prompt ?? 'Is it a disaster, and may the recovery begin?',
-        approve: one.declare.approve ?? [],
-        pointOfNoReturn: one.declare.pointOfNoReturn ?? false,
+        prompt: entry.declare.prompt ?? 'Is it a disaster, and may the recovery begin?',
+        approve: entry.declare.approve ?? [],
+        pointOfNoReturn: entry.declare.pointOfNoReturn ?? false,
       }
-    const done = one.recover ?? one.failback
-    if (done) {
-      if (!recipes.includes(done.recipe))
-        say(
+    const recovery = entry.recover ?? entry.failback
+    if (recovery) {
+      if (!recipes.includes(recovery.recipe))
+        report(
           'RB0955',
           [...path, 'recipe'],
-          `there is no recipe '${done.recipe}'`,
-          suggestion(done.recipe, recipes, 'recipes'),
+          `there is no recipe '${recovery.recipe}'`,
+          suggestion(recovery.recipe, recipes, 'recipes'),
         )
       return {
-        ...head,
-        kind: one.recover ? 'recover' : 'failback',
-        recipe: done.recipe,
-        hosts: hostsOf(done.on, [...path, 'on']),
-        undoFaults: done.undoFaults ?? false,
+        ...common,
+        kind: entry.recover ? 'recover' : 'failback',
+        recipe: recovery.recipe,
+        hosts: hostsOf(recovery.on, [...path, 'on']),
+        undoFaults: recovery.undoFaults ?? false,
       }
     }
-    if (one.verify)
+    if (entry.verify)
       return {
-        ...head,
+        ...common,
         kind: 'verify',
-        withinSeconds: seconds(one.verify.within ?? '10m'),
-        soakSeconds: seconds(one.verify.soak ?? '0s'),
-        groups: one.verify.groups ?? 'full',
+        withinSeconds: seconds(entry.verify.within ?? '10m'),
+        soakSeconds: seconds(entry.verify.soak ?? '0s'),
+        groups: entry.verify.groups ?? 'full',
       }
     return {
-      ...head,
+      ...common,
       kind: 'manual',
-      prompt: one.manual?.prompt ?? '',
-      ...(one.manual?.assignee !== undefined && { assignee: one.manual.assignee }),
-      expect: one.manual?.expect ?? {},
+      prompt: entry.manual?.prompt ?? '',
+      ...(entry.manual?.assignee !== undefined && { assignee: entry.manual.assignee }),
+      expect: entry.manual?.expect ?? {},
     }
   })
 }
@@ -261,16 +245,15 @@ const titles: { readonly [kind in keyof PhaseFile]-?: string } = {
 function faultOf(
   fault: Fault,
   path: Path,
-  hostsOf: (one: Hosts | undefined, path: Path) => readonly HostName[],
-  say: (code: string, path: Path, message: string, help: string) => void,
+hostsOf: SelectHosts, report: ReportError,
 ): FaultSpec {
   const needsPeers = fault.do === 'partition' && fault.from === undefined
   if (needsPeers)
-    say(
+    report(
       'RB0959',
       path,
       "a partition has two sides, and 'from' is missing",
-      'name the hosts of the other side as from',
+      'name the hosts of the other side under `from`',
     )
   const hosts = hostsOf(fault.on, [...path, 'on'])
   return {

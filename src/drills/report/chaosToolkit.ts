@@ -3,25 +3,24 @@ import type { Event } from '../../run/event.ts'
 import type { DrillReport, ReportPhase } from './report.ts'
 
 /**
- * A drill as a journal of Chaos Toolkit, for whoever collects those. Members are those of its reference (Experiment Journal; the
- * experiment inside as in its Experiment reference). Activities name a command that only shows: whoever runs the experiment of a journal
- * again must not break anything by it.
+ * Exports a drill in Chaos Toolkit's "Experiment Journal" format. Every activity runs a read-only command, so rerunning
+ * the exported experiment cannot break anything.
  */
 export function drillChaos(report: DrillReport, events: readonly Event[]): string {
-  const shows = { type: 'process', path: 'runbook', arguments: ['drill', 'report', report.id] }
-  const activity = (type: 'probe' | 'action', name: string) => ({ type, name, provider: shows })
-  const looks = new Set<ReportPhase['kind']>(['detect', 'verify'])
+  const readOnlyProvider = { type: 'process', path: 'runbook', arguments: ['drill', 'report', report.id] }
+  const activity = (type: 'probe' | 'action', name: string) => ({ type, name, provider: readOnlyProvider })
+  const probePhases = new Set<ReportPhase['kind']>(['detect', 'verify'])
   const ofPhase = ({ id, kind, title }: ReportPhase) =>
-    activity(looks.has(kind) ? 'probe' : 'action', `${id}: ${title}`)
+    activity(probePhases.has(kind) ? 'probe' : 'action', `${id}: ${title}`)
   const ofFault = ({ fault, host }: DrillReport['faults'][number]) =>
     activity('action', `undo ${fault} on ${host}`)
   const ofService = (service: Service) => ({ ...activity('probe', service), tolerance: true })
-  const tries = events.flatMap(one => (one.kind === 'canary' && one.ok !== null ? [one] : []))
-  const services = [...new Set(tries.map(one => one.service))]
-  /** The last try of each service among these: one that could not be made says nothing. */
-  const state = (among: typeof tries) => {
+  const tries = events.flatMap(event => (event.kind === 'canary' && event.ok !== null ? [event] : []))
+  const services = [...new Set(tries.map(attempt => attempt.service))]
+  /** Builds the steady state from each service's last conclusive attempt. */
+  const buildSteadyState = (attempts: typeof tries) => {
     const probes = services.flatMap(service => {
-      const last = among.findLast(one => one.service === service)
+      const last = attempts.findLast(attempt => attempt.service === service)
       if (last === undefined) return []
       return [
         {
@@ -35,11 +34,11 @@ export function drillChaos(report: DrillReport, events: readonly Event[]): strin
     })
     return probes.length === 0
       ? undefined
-      : { steady_state_met: probes.every(one => one.tolerance_met), probes }
+      : { steady_state_met: probes.every(probe => probe.tolerance_met), probes }
   }
   const { faultAt } = report.figures
-  const before = state(tries.filter(one => faultAt === undefined || one.at <= faultAt))
-  const after = faultAt === undefined ? undefined : state(tries.filter(one => one.at > faultAt))
+  const before = buildSteadyState(tries.filter(attempt => faultAt === undefined || attempt.at <= faultAt))
+  const after = faultAt === undefined ? undefined : buildSteadyState(tries.filter(attempt => attempt.at > faultAt))
   const journal = {
     'chaoslib-version': `runbook ${report.tool}`,
     experiment: {

@@ -1,19 +1,11 @@
 import type { Event } from '../../run/event.ts'
-import { canaryChart, escape, quorumChart, timelineChart, topologyChart } from './charts.ts'
+import { canaryChart, quorumChart, timelineChart, topologyChart } from './charts.ts'
 import type { DrillReport } from './report.ts'
-import {
-  exercise,
-  figureRows,
-  metWords,
-  moments,
-  originRows,
-  resultWords,
-  shortcomingTable,
-  time,
-} from './words.ts'
+import { buildFaultTable, buildGroupTable, buildGuardTable, buildPhaseCells, buildStepTable, exercise, figureRows, formatAnswer, metWords, moments, originRows, resultWords, shortcomingTable, time } from './words.ts'
+import { escapeMarkup, renderHtmlTable } from '../../views/markup.ts'
 import { duration } from '../../views/layout.ts'
 
-/** The report as one page that needs nothing beside itself: no script, no font, no address. Light, dark, and on paper. */
+/** Renders a self-contained HTML page without scripts or external resources, styled for light, dark and print. */
 export function drillHtml(report: DrillReport, events: readonly Event[]): string {
   const verdict = report.passed === true ? 'good' : report.passed === false ? 'bad' : 'warn'
   const parts = [
@@ -24,8 +16,8 @@ export function drillHtml(report: DrillReport, events: readonly Event[]): string
     section('Figures', table(['', '', ''], figureRows(report))),
     section('Where', topologyChart(report)),
     section('Phases', phases(report)),
-    section('Steps', steps(report)),
-    section('Faults', faults(report)),
+    section('Steps', report.phases.some(phase => phase.steps.length > 0) ? table(...buildStepTable(report)) : ''),
+    section('Faults', report.faults.length === 0 ? '' : table(...buildFaultTable(report, 'not known'))),
     section('Before and after', groups(report)),
     section('Findings', list(report.findings)),
     section(
@@ -41,14 +33,14 @@ export function drillHtml(report: DrillReport, events: readonly Event[]): string
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
-<title>${escape(`${report.title}: ${resultWords(report)}`)}</title>
+<title>${escapeMarkup(`${report.title}: ${resultWords(report)}`)}</title>
 <style>${STYLE}</style>
 </head>
 <body>
 <header>
-<h1>${escape(report.title)}</h1>
-<p class="result ${verdict}">${escape(resultWords(report))}</p>
-<p>${escape(`${exercise[report.mode]}. ${report.startedAt.slice(0, 19).replace('T', ' ')} UTC, ${duration((Date.parse(report.endedAt) - Date.parse(report.startedAt)) / 1000)}, by ${report.by}`)}</p>
+<h1>${escapeMarkup(report.title)}</h1>
+<p class="result ${verdict}">${escapeMarkup(resultWords(report))}</p>
+<p>${escapeMarkup(`${exercise[report.mode]}. ${report.startedAt.slice(0, 19).replace('T', ' ')} UTC, ${duration((Date.parse(report.endedAt) - Date.parse(report.startedAt)) / 1000)}, by ${report.by}`)}</p>
 </header>
 ${parts.filter(part => part !== '').join('\n')}
 </body>
@@ -76,9 +68,9 @@ function objectives(report: DrillReport): string {
   const rows = report.objectives.map(({ objective, targetSeconds, seconds, met }) => {
     const kind = met === true ? 'good' : met === false ? 'bad' : 'warn'
     return [
-      escape(objective),
+      escapeMarkup(objective),
       duration(targetSeconds),
-      escape(time(seconds)),
+      escapeMarkup(time(seconds)),
       `<strong class="${kind}">${metWords(met)}</strong>`,
     ]
   })
@@ -88,71 +80,33 @@ function objectives(report: DrillReport): string {
 function momentTable(report: DrillReport): string {
   return table(
     ['', 'what', 'when (UTC)'],
-    moments(report).map(one => [one.name, one.what, one.at.replace('T', ' ').replace('Z', '')]),
+    moments(report).map(milestone => [milestone.name, milestone.what, milestone.at.replace('T', ' ').replace('Z', '')]),
   )
 }
 
 function phases(report: DrillReport): string {
   return table(
     ['phase', 'what', 'planned', 'took', 'outcome', 'who and what', 'checkpoint'],
-    report.phases.map(one => {
-      const said =
-        one.answer === undefined
-          ? ''
-          : typeof one.answer === 'string'
-            ? one.answer
-            : JSON.stringify(one.answer)
-      return [
-        one.id,
-        one.title,
-        one.plannedSeconds === undefined ? '' : duration(one.plannedSeconds),
-        one.seconds === undefined ? '' : time(one.seconds),
-        `${one.outcome}${one.detail === undefined ? '' : `: ${one.detail}`}`,
-        [one.by, said].filter(word => word !== undefined && word !== '').join(': '),
-        one.checkpoint ?? '',
-      ]
-    }),
-  )
-}
-
-function steps(report: DrillReport): string {
-  const rows = report.phases.flatMap(phase =>
-    phase.steps.map(one => [
-      phase.id,
-      one.title,
-      one.host,
-      one.state,
-      one.seconds === undefined ? '' : time(one.seconds),
-    ]),
-  )
-  return rows.length === 0 ? '' : table(['phase', 'step', 'host', 'state', 'took'], rows)
-}
-
-function faults(report: DrillReport): string {
-  if (report.faults.length === 0) return ''
-  return table(
-    ['fault', 'host', 'on', 'undone', 'by'],
-    report.faults.map(one => [one.fault, one.host, one.on, one.undone ?? 'not known', one.by ?? '']),
-  )
+report.phases.map(phase => [
+...buildPhaseCells(phase),
+`${phase.outcome}${phase.detail === undefined ? '' : `: ${phase.detail}`}`,
+[phase.by, formatAnswer(phase.answer)].filter(part => part !== undefined && part !== '').join(': '),
+phase.checkpoint ?? '',
+]),
+)
 }
 
 function groups(report: DrillReport): string {
-  const names = Object.entries(report.groups.before)
-  if (names.length === 0) return ''
-  const rows = names.map(([name, share]) => [name, share, report.groups.after[name] ?? 'not known'])
-  const guards = report.guards.map(one => [
-    one.guard,
-    one.ok === null ? 'not told' : one.ok ? 'ok' : 'no',
-    one.detail,
-  ])
-  return `${table(['group', 'before', 'after'], rows)}${guards.length === 0 ? '' : table(['guard', '', ''], guards)}`
+if (Object.keys(report.groups.before).length === 0) return ''
+const guards = report.guards.length === 0 ? '' : table(...buildGuardTable(report, 'no'))
+return `${table(...buildGroupTable(report))}${guards}`
 }
 
 function controls(report: DrillReport): string {
   if (report.controls.length === 0) return ''
   return `${table(
     ['control', ''],
-    report.controls.map(one => [one, 'supports evidence for']),
+    report.controls.map(control => [control, 'supports evidence for']),
   )}<p class="dim">A report supports evidence; whether a control is met is for its auditor to say.</p>`
 }
 
@@ -178,29 +132,25 @@ function origin(report: DrillReport): string {
 function list(items: readonly string[]): string {
   return items.length === 0
     ? '<p>None.</p>'
-    : `<ul>${items.map(one => `<li>${escape(one)}</li>`).join('')}</ul>`
+    : `<ul>${items.map(item => `<li>${escapeMarkup(item)}</li>`).join('')}</ul>`
 }
 
 function section(title: string, body: string): string {
-  return body === '' ? '' : `<section><h2>${escape(title)}</h2>${body}</section>`
+  return body === '' ? '' : `<section><h2>${escapeMarkup(title)}</h2>${body}</section>`
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   return raw(
     head,
-    rows.map(row => row.map(escape)),
+    rows.map(row => row.map(escapeMarkup)),
   )
 }
 
-/** Cells are HTML already. */
+/** The cells of `rows` must already be escaped. */
 function raw(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const cells = (row: readonly string[], tag: string): string =>
-    `<tr>${row.map(one => `<${tag}>${whole(one)}</${tag}>`).join('')}</tr>`
-  const top = head.every(one => one === '') ? '' : `<thead>${cells(head.map(escape), 'th')}</thead>`
-  return `<div class="scroll"><table>${top}<tbody>${rows.map(row => cells(row, 'td')).join('\n')}</tbody></table></div>`
+return renderHtmlTable(head.map(escapeMarkup), rows.map(row => row.map(whole)))
 }
 
-/** A duration is not broken over two lines. */
 function whole(cell: string): string {
   return /^\d+[dhms]( \d+[dhms])+$/.test(cell) ? cell.replaceAll(' ', '&nbsp;') : cell
 }

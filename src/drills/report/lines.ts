@@ -1,9 +1,10 @@
 import type { Event } from '../../run/event.ts'
+import { groupWords } from '../engine/stage.ts'
 import { clean } from '../../views/clean.ts'
 import { failureDetail, failureLine, lastLines } from '../../views/failure.ts'
 import { count, duration } from '../../views/layout.ts'
 
-/** A drill as one line an event, for whoever watches. Good tries are not told one by one, only that a service broke or came back. */
+/** Returns a listener that logs one line per drill event. Test requests are logged only when a service's status changes. */
 export function drillLines(write: (text: string) => void): (event: Event) => void {
   const broken = new Set<string>()
   const good = new Set<string>()
@@ -35,11 +36,11 @@ export function drillLines(write: (text: string) => void): (event: Event) => voi
         return event.how === 'already' ? undefined : line(event, `   done ${event.step}`)
       case 'step-failed':
         line(event, `   FAILED ${event.step}: ${failureLine(event.failure)}`)
-        for (const more of [
+        for (const detail of [
           ...failureDetail(event.failure),
-          ...lastLines(event.failure).map(one => `| ${clean(one)}`),
+          ...lastLines(event.failure).map(output => `| ${clean(output)}`),
         ])
-          line(event, `     ${more}`)
+          line(event, `     ${detail}`)
         return
       case 'fault':
         return line(
@@ -60,12 +61,10 @@ export function drillLines(write: (text: string) => void): (event: Event) => voi
         return
       }
       case 'quorums': {
-        const words = Object.entries(event.groups)
-          .map(([name, { up, members }]) => `${name} ${up}/${members}`)
-          .join(', ')
-        if (words === groups) return
-        groups = words
-        return line(event, `   ${words}`)
+const counts = groupWords(event.groups)
+if (counts === groups) return
+groups = counts
+return line(event, `   ${counts}`)
       }
       case 'detected':
         return line(event, `   noticed by ${event.by}: ${event.detail}`)

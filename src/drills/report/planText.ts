@@ -7,13 +7,13 @@ import { eventsWithin, ofKind } from './report.ts'
 import { time } from './words.ts'
 import { count, duration, type Paint, table } from '../../views/layout.ts'
 
-/** What a drill would do, as pretended hosts showed it. */
+/** Preview of a drill, based on a run on simulated hosts. */
 export interface DrillPlanReport {
   readonly format: 'runbook.drill-plan/1'
   readonly name: string
   readonly title: string
   readonly mode: Drill['mode']
-  /** Phases that something is done in, and checkpoints. */
+  /** Number of phases in the drill. */
   readonly actions: number
   readonly checkpoints: number
   readonly plannedSeconds: number
@@ -31,19 +31,19 @@ export interface DrillPlanReport {
       readonly title: string
       readonly runs: boolean
     }[]
-    /** Of each group: members up when the phase ended, and the fewest while it went on. */
+    /** Per quorum: the members up at the end of the phase, and the lowest count during the phase. */
     readonly groups: {
       readonly [name: string]: { readonly lowest: number; readonly up: number; readonly members: number }
     }
   }[]
-  /** The phase behind which there is no way back, and why. */
+  /** The first phase that cannot be reversed, and the reason. */
   readonly noReturn?: { readonly phase: string; readonly why: string }
   readonly expected: DrillFigures
-  /** Why it did not get to its end, on pretended hosts. */
+  /** The reason why the simulated run did not finish, if it did not. */
   readonly stopped?: string
 }
 
-/** Puts a plan together from a rehearsal's events and the plans that its phases made. Pure. */
+/** Builds the preview from the events and phase plans of a simulated run. */
 export function drillPlanReport(
   drill: Drill,
   events: readonly Event[],
@@ -55,11 +55,11 @@ export function drillPlanReport(
     const started = ofKind(within, 'phase-started')[0]
     const end = ofKind(within, 'phase-ended').at(-1)
     const idle = new Set(
-      ofKind(within, 'step-done').flatMap(one => (one.how === 'already' ? [one.step] : [])),
+      ofKind(within, 'step-done').flatMap(event => (event.how === 'already' ? [event.step] : [])),
     )
-    const looks = ofKind(within, 'quorums')
+    const snapshots = ofKind(within, 'quorums')
     const after = end && ofKind(events.slice(events.indexOf(end)), 'quorums')[0]
-    const last = (after ?? looks.at(-1))?.groups ?? {}
+    const last = (after ?? snapshots.at(-1))?.groups ?? {}
     return {
       id: phase.id,
       kind: phase.kind,
@@ -76,7 +76,7 @@ export function drillPlanReport(
       })),
       groups: Object.fromEntries(
         Object.entries(last).map(([name, { up, members }]) => {
-          const lowest = Math.min(up, ...looks.flatMap(one => one.groups[name]?.up ?? []))
+          const lowest = Math.min(up, ...snapshots.flatMap(snapshot => snapshot.groups[name]?.up ?? []))
           return [name, { lowest, up, members }]
         }),
       ),
@@ -101,18 +101,18 @@ export function drillPlanReport(
 function noReturnOf(
   { phases }: Drill,
   plans: ReadonlyMap<string, Plan>,
-  played: DrillPlanReport['phases'],
+  simulated: DrillPlanReport['phases'],
 ): DrillPlanReport['noReturn'] {
   for (const phase of phases) {
     if (phase.kind === 'declare' && phase.pointOfNoReturn)
       return { phase: phase.id, why: 'what is decided here cannot be taken back' }
-    const runs = new Set(
-      played.find(one => one.id === phase.id)?.steps.flatMap(one => (one.runs ? [one.id] : [])),
+    const runningStepIds = new Set(
+      simulated.find(entry => entry.id === phase.id)?.steps.flatMap(entry => (entry.runs ? [entry.id] : [])),
     )
-    const isFinal = (step: Step): boolean =>
-      step.risk === 'irreversible' && step.undo === undefined && runs.has(step.id)
-    const final = plans.get(phase.id)?.steps.find(isFinal)
-    if (final) return { phase: phase.id, why: `nothing undoes: ${final.title}` }
+    const isIrreversible = (step: Step): boolean =>
+      step.risk === 'irreversible' && step.undo === undefined && runningStepIds.has(step.id)
+    const irreversible = plans.get(phase.id)?.steps.find(isIrreversible)
+    if (irreversible) return { phase: phase.id, why: `nothing undoes: ${irreversible.title}` }
   }
   return undefined
 }
@@ -150,11 +150,10 @@ function phaseWords(phase: Phase): readonly string[] {
   }
 }
 
-function faultWords({ do: what, hosts, undoAfterSeconds }: FaultSpec): string {
-  return `${what} on ${hosts.join(', ')}; a timer there undoes it after ${duration(undoAfterSeconds)}`
+function faultWords({ do: kind, hosts, undoAfterSeconds }: FaultSpec): string {
+  return `${kind} on ${hosts.join(', ')}; a timer there undoes it after ${duration(undoAfterSeconds)}`
 }
 
-/** The plan at the terminal. */
 export function drillPlanText(given: DrillPlanReport, paint: Paint): string {
   const report = visibleInside(given)
   const planned = report.plannedSeconds > 0 ? `, ${duration(report.plannedSeconds)} on paper` : ''
@@ -194,7 +193,7 @@ export function drillPlanText(given: DrillPlanReport, paint: Paint): string {
     lines.push(...table([['after', ...names], ...rows]).map(line => `  ${line}`))
   }
   const services = report.expected.services.map(
-    one => `${one.service} ${one.rtoSeconds === 0 ? 'goes on' : `out for ${time(one.rtoSeconds)}`}`,
+    metrics => `${metrics.service} ${metrics.rtoSeconds === 0 ? 'goes on' : `out for ${time(metrics.rtoSeconds)}`}`,
   )
   if (services.length > 0) lines.push('', `On pretended hosts: ${services.join(', ')}`)
   if (report.stopped !== undefined)

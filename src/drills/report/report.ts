@@ -3,7 +3,7 @@ import type { Digest, Host, Json } from '../../plan/step.ts'
 import { type DrillFigures, drillFigures, type Verdict, verdicts } from '../engine/figures.ts'
 import type { Event } from '../../run/event.ts'
 
-/** Where a drill's events came from. */
+/** Metadata about the drill run that a report is built from. */
 export interface DrillSource {
   readonly id: string
   readonly tool: string
@@ -11,9 +11,9 @@ export interface DrillSource {
   readonly identity: { readonly file: Digest; readonly playbook: Digest }
   readonly commit?: string
   readonly hosts: { readonly [name: string]: Host }
-  /** sha256 of the journal's bytes, so that the report names what it was made from. */
+  /** SHA-256 of the journal, which ties the report to its source. */
   readonly journal: Digest
-  /** What of the journal was left out, where its end is not whole. */
+  /** Describes the skipped part of a truncated journal. */
   readonly note?: string
 }
 
@@ -38,7 +38,7 @@ export interface ReportPhase {
   }[]
 }
 
-/** Everything that is said about a drill, in every form. `format` 1: members are only added. */
+/** The data behind all report formats. Within format version 1, fields may only be added. */
 export interface DrillReport extends DrillRecords {
   readonly format: 'runbook.drill-report/1'
   readonly id: string
@@ -49,7 +49,7 @@ export interface DrillReport extends DrillRecords {
   readonly mode: Drill['mode']
   readonly outcome: 'done' | 'failed' | 'stopped' | 'aborted' | 'not ended'
   readonly outcomeDetail?: string
-  /** Every objective was met. null: there is none, one could not be told, or somebody else undid the fault before the recovery had. */
+  /** True if every objective was met. Null if there are no objectives, a result is unknown, or a fault was undone early. */
   readonly passed: boolean | null
   readonly startedAt: string
   readonly endedAt: string
@@ -72,7 +72,7 @@ export interface DrillReport extends DrillRecords {
     readonly on: string
     readonly undone?: string
     readonly by?: string
-    /** Its timer or a person undid it before the recovery had come to its end: what was measured is not the recovery. */
+    /** True if a timer or a person undid the fault before the recovery ended, which invalidates the measurements. */
     readonly early?: true
   }[]
   readonly groups: {
@@ -85,19 +85,18 @@ export interface DrillReport extends DrillRecords {
 
 type OfKind<K extends Event['kind']> = Extract<Event, { kind: K }>
 
-/** All events of a kind. */
 export function ofKind<K extends Event['kind']>(events: readonly Event[], kind: K): readonly OfKind<K>[] {
   return events.filter((event): event is OfKind<K> => event.kind === kind)
 }
 
-/** The report of a drill, from its events alone: the same for one that runs and one read back. Pure. */
+/** Uses only the events, so a running drill and its saved journal give the same report. */
 export function drillReport(source: DrillSource, events: readonly Event[], previous?: string): DrillReport {
   const { drill } = source
   const figures = drillFigures(events, drill)
   const objectives = verdicts(figures, drill)
   const ended = ofKind(events, 'drill-ended').at(-1)
   const started = ofKind(events, 'drill-started')[0]
-  const looks = ofKind(events, 'quorums')
+  const snapshots = ofKind(events, 'quorums')
   const phases = drill.phases.map(phase => reportPhase(phase, events))
   const faults = faultsOf(
     events,
@@ -115,9 +114,9 @@ export function drillReport(source: DrillSource, events: readonly Event[], previ
     outcome,
     ...(ended?.detail !== undefined && { outcomeDetail: ended.detail }),
     passed:
-      outcome !== 'done' || objectives.some(one => one.met === false)
+      outcome !== 'done' || objectives.some(entry => entry.met === false)
         ? false
-        : objectives.length > 0 && objectives.every(one => one.met) && !faults.some(one => one.early)
+        : objectives.length > 0 && objectives.every(entry => entry.met) && !faults.some(entry => entry.early)
           ? true
           : null,
     startedAt: started?.at ?? '',
@@ -137,7 +136,7 @@ export function drillReport(source: DrillSource, events: readonly Event[], previ
     guards: ofKind(events, 'guard').map(({ guard, ok, detail }) => ({ guard, ok, detail })),
     phases,
     faults,
-    groups: { before: shares(looks[0]?.groups), after: shares(looks.at(-1)?.groups) },
+    groups: { before: shares(snapshots[0]?.groups), after: shares(snapshots.at(-1)?.groups) },
     findings: [
       ...(source.note === undefined ? [] : [`the journal is not whole: ${source.note}`]),
       ...findingsOf(events, objectives, phases, faults, figures),
@@ -163,13 +162,13 @@ function seconds(from: string, to: string): number {
 
 function reportPhase(phase: Phase, events: readonly Event[]): ReportPhase {
   const { id, kind, title, plannedSeconds, checkpoint } = phase
-  const started = ofKind(events, 'phase-started').find(one => one.phase === id)
-  const ended = ofKind(events, 'phase-ended').findLast(one => one.phase === id)
+  const started = ofKind(events, 'phase-started').find(event => event.phase === id)
+  const ended = ofKind(events, 'phase-ended').findLast(event => event.phase === id)
   const within = eventsWithin(events, id)
-  const said =
+  const reply =
     ofKind(within, 'manual').at(-1) ?? ofKind(within, 'declared').at(-1) ?? ofKind(within, 'detected').at(-1)
   const planned = ofKind(within, 'planned').at(-1)?.steps ?? []
-  const passed = ofKind(events, 'checkpoint').some(one => one.phase === id)
+  const passed = ofKind(events, 'checkpoint').some(event => event.phase === id)
   return {
     id,
     kind,
@@ -180,11 +179,11 @@ function reportPhase(phase: Phase, events: readonly Event[]): ReportPhase {
     ...(plannedSeconds !== undefined && { plannedSeconds }),
     ...(checkpoint !== undefined && passed && { checkpoint }),
     ...(ended?.detail !== undefined && { detail: ended.detail }),
-    ...(said && { by: said.by, answer: said.kind === 'manual' ? said.answer : said.detail }),
+    ...(reply && { by: reply.by, answer: reply.kind === 'manual' ? reply.answer : reply.detail }),
     steps: planned.map(({ step, host, title: name }) => {
-      const begun = ofKind(within, 'step-started').find(one => one.step === step)
-      const done = ofKind(within, 'step-done').findLast(one => one.step === step)
-      const failed = ofKind(within, 'step-failed').findLast(one => one.step === step)
+      const begun = ofKind(within, 'step-started').find(event => event.step === step)
+      const done = ofKind(within, 'step-done').findLast(event => event.step === step)
+      const failed = ofKind(within, 'step-failed').findLast(event => event.step === step)
       const state = done
         ? done.how === 'already'
           ? 'held already'
@@ -204,7 +203,7 @@ function reportPhase(phase: Phase, events: readonly Event[]): ReportPhase {
   }
 }
 
-/** What happened from the beginning of a phase to its end, in every part of the drill. */
+/** Returns the events of one phase, including those recorded after a resume. */
 export function eventsWithin(events: readonly Event[], phase: string): readonly Event[] {
   let inside = false
   return events.filter(event => {
@@ -215,11 +214,11 @@ export function eventsWithin(events: readonly Event[], phase: string): readonly 
 }
 
 function faultsOf(events: readonly Event[], recovery: ReportPhase | undefined): DrillReport['faults'] {
-  const recoveredAt = ofKind(events, 'phase-ended').findLast(one => one.phase === recovery?.id)?.at
+  const recoveredAt = ofKind(events, 'phase-ended').findLast(event => event.phase === recovery?.id)?.at
   return ofKind(events, 'fault')
-    .filter(one => one.state === 'on')
+    .filter(event => event.state === 'on')
     .map(({ fault, host, at }) => {
-      const undone = ofKind(events, 'fault').find(one => one.fault === fault && one.state === 'undone')
+      const undone = ofKind(events, 'fault').find(event => event.fault === fault && event.state === 'undone')
       const isEarly = undone?.by !== 'drill' && undone !== undefined && undone.at < (recoveredAt ?? '')
       return {
         ...{ fault, host, on: at },
@@ -229,7 +228,7 @@ function faultsOf(events: readonly Event[], recovery: ReportPhase | undefined): 
     })
 }
 
-/** What whoever reads it should do something about. */
+/** Lists the problems that the reader of the report should follow up. */
 function findingsOf(
   events: readonly Event[],
   objectives: readonly Verdict[],
@@ -238,10 +237,10 @@ function findingsOf(
   { losses }: DrillFigures,
 ): readonly string[] {
   return [
-    ...objectives.flatMap(({ objective, targetSeconds, seconds: seen, met }) =>
+    ...objectives.flatMap(({ objective, targetSeconds, seconds: measured, met }) =>
       met === false
         ? [
-            `${objective} was ${seen === null ? 'never reached' : `${seen} s`}, and ${targetSeconds} s were allowed`,
+            `${objective} was ${measured === null ? 'never reached' : `${measured} s`}, and ${targetSeconds} s were allowed`,
           ]
         : met === null
           ? [`${objective} could not be told`]
@@ -280,7 +279,7 @@ function findingsOf(
   ]
 }
 
-/** A part of a drill that follows on another one, whose last event was `before`. */
+/** @param before the last event before the drill was interrupted */
 function goneOn(before: Event, { at, by }: OfKind<'drill-started'>): string {
   const how =
     before.kind === 'drill-ended'

@@ -1,8 +1,8 @@
 import type { Shortcoming } from '../../plan/drill.ts'
-import type { DrillReport } from './report.ts'
+import type { Json } from '../../plan/step.ts'
+import type { DrillReport, ReportPhase } from './report.ts'
 import { duration } from '../../views/layout.ts'
 
-/** Seconds for people: null is "not known". */
 export function time(seconds: number | null | undefined): string {
   return seconds === null || seconds === undefined
     ? 'not known'
@@ -13,7 +13,7 @@ export function time(seconds: number | null | undefined): string {
 
 export const metWords = (met: boolean | null): string => (met === null ? 'not told' : met ? 'met' : 'MISSED')
 
-/** What kind of exercise auditors call it. */
+/** Describes each drill mode in the terms that auditors use. */
 export const exercise: { readonly [mode in DrillReport['mode']]: string } = {
   tabletop: 'tabletop: no host was touched',
   readiness: 'readiness check: nothing was broken',
@@ -22,13 +22,12 @@ export const exercise: { readonly [mode in DrillReport['mode']]: string } = {
   live: 'full, on the cluster itself',
 }
 
-/** One line for the whole. */
 export function resultWords(report: DrillReport): string {
   if (report.outcome !== 'done')
     return `${report.outcome}${report.outcomeDetail === undefined ? '' : `: ${report.outcomeDetail}`}`
   if (report.objectives.length === 0) return 'carried out, without objectives'
   return report.passed === null
-    ? report.faults.some(one => one.early)
+    ? report.faults.some(fault => fault.early)
       ? 'carried out; the recovery was not what ended the fault'
       : 'carried out; an objective could not be told'
     : report.passed
@@ -36,13 +35,13 @@ export function resultWords(report: DrillReport): string {
       : 'carried out, objectives missed'
 }
 
-/** The moments of a drill, T0 to T7, in order; those that did not happen are left out. */
+/** Lists the drill's milestones, labelled T0 to T7, and skips any that did not happen. */
 export function moments({
   figures,
 }: DrillReport): readonly { readonly name: string; readonly what: string; readonly at: string }[] {
-  const firstFailed = figures.services.flatMap(one => one.firstFailedAt ?? []).sort()[0]
+  const firstFailed = figures.services.flatMap(service => service.firstFailedAt ?? []).sort()[0]
   const lastBack = figures.services
-    .flatMap(one => one.backAt ?? [])
+    .flatMap(service => service.backAt ?? [])
     .sort()
     .at(-1)
   return (
@@ -59,24 +58,24 @@ export function moments({
   ).flatMap(([name, what, at]) => (at === undefined ? [] : [{ name, what, at }]))
 }
 
-/** Every figure as a row: what, value, what it means. */
+/** Returns one table row per measurement: name, value and explanation. */
 export function figureRows({ figures }: DrillReport): readonly (readonly [string, string, string])[] {
   return [
-    ...figures.services.map(one => {
-      const failed = `${one.failed} of ${one.tries} tries failed${one.unknown > 0 ? `, ${one.unknown} could not be told` : ''}; outage ${time(one.outageSeconds)} in all`
+    ...figures.services.map(service => {
+      const failed = `${service.failed} of ${service.tries} tries failed${service.unknown > 0 ? `, ${service.unknown} could not be told` : ''}; outage ${time(service.outageSeconds)} in all`
       return [
-        `RTO ${one.service}`,
-        one.rtoSeconds === 0 ? 'no outage' : time(one.rtoSeconds),
+        `RTO ${service.service}`,
+        service.rtoSeconds === 0 ? 'no outage' : time(service.rtoSeconds),
         failed,
       ] as const
     }),
-    ...figures.losses.map(one => {
+    ...figures.losses.map(loss => {
       const value =
-        one.rpoSeconds === 0 && one.lost.length === 0
+        loss.rpoSeconds === 0 && loss.lost.length === 0
           ? 'nothing lost'
-          : `${one.atLeast ? 'at least ' : ''}${time(one.rpoSeconds)}`
-      const counts = `${one.before} written before the fault, ${one.after} after it; ${one.lost.length} lost${one.unknown > 0 ? `, ${one.unknown} could not be told` : ''}`
-      return [`RPO ${one.of}`, value, counts] as const
+          : `${loss.atLeast ? 'at least ' : ''}${time(loss.rpoSeconds)}`
+      const counts = `${loss.before} written before the fault, ${loss.after} after it; ${loss.lost.length} lost${loss.unknown > 0 ? `, ${loss.unknown} could not be told` : ''}`
+      return [`RPO ${loss.of}`, value, counts] as const
     }),
     ['detection', time(figures.detectionSeconds), 'T2 - T0'],
     ['decision', time(figures.decisionSeconds), 'T3 - T2'],
@@ -86,7 +85,7 @@ export function figureRows({ figures }: DrillReport): readonly (readonly [string
   ]
 }
 
-/** Where the scenario comes from and whom it concerns, as far as the drill's file says so. */
+/** Returns table rows for the drill file's optional `analysis` and `suppliers` fields. */
 export function originRows({
   analysis,
   suppliers = [],
@@ -97,9 +96,38 @@ export function originRows({
   ]
 }
 
-/** Head and rows of the table of shortcomings. */
-export function shortcomingTable(
-  shortcomings: readonly Shortcoming[],
-): readonly [readonly string[], readonly (readonly string[])[]] {
-  return [['what', 'owner', 'due'], shortcomings.map(({ what, owner, due }) => [what, owner, due])]
+type Table = readonly [head: readonly string[], rows: readonly (readonly string[])[]]
+
+export function shortcomingTable(shortcomings: readonly Shortcoming[]): Table {
+return [['what', 'owner', 'due'], shortcomings.map(({ what, owner, due }) => [what, owner, due])]
+}
+
+const formatElapsed = (seconds: number | undefined): string => (seconds === undefined ? '' : time(seconds))
+
+export function formatAnswer(answer: Json | undefined): string | undefined {
+return answer === undefined || typeof answer === 'string' ? answer : JSON.stringify(answer)
+}
+
+export function buildPhaseCells({ id, title, plannedSeconds, seconds }: ReportPhase): readonly string[] {
+return [id, title, plannedSeconds === undefined ? '' : duration(plannedSeconds), formatElapsed(seconds)]
+}
+
+export function buildStepTable({ phases }: DrillReport): Table {
+const rows = phases.flatMap(phase => phase.steps.map(step => [phase.id, step.title, step.host, step.state, formatElapsed(step.seconds)]))
+return [['phase', 'step', 'host', 'state', 'took'], rows]
+}
+
+export function buildFaultTable({ faults }: DrillReport, unknownLabel: string): Table {
+const rows = faults.map(({ fault, host, on, undone = unknownLabel, by = '' }) => [fault, host, on, undone, by])
+return [['fault', 'host', 'on', 'undone', 'by'], rows]
+}
+
+export function buildGroupTable({ groups: { before, after } }: DrillReport): Table {
+const rows = Object.entries(before).map(([name, counts]) => [name, counts, after[name] ?? 'not known'])
+return [['group', 'before', 'after'], rows]
+}
+
+export function buildGuardTable({ guards }: DrillReport, failedLabel: string): Table {
+const rows = guards.map(({ guard, ok, detail }) => [guard, ok === null ? 'not told' : ok ? 'ok' : failedLabel, detail])
+return [['guard', '', ''], rows]
 }
