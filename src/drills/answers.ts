@@ -77,7 +77,10 @@ export function supposedAnswers(drill: Drill): Answers {
  * @throws Quit 'unanswered' if an answer is missing and the terminal is not interactive
  */
 export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: readonly string[] = []): void {
-  const wanted = [...drill.phases.filter(phase => asksPeople(phase, drill.mode)).map(phase => phase.id), ...extra]
+  const wanted = [
+    ...drill.phases.filter(phase => asksPeople(phase, drill.mode)).map(phase => phase.id),
+    ...extra,
+  ]
   const missing = wanted.filter(id => !answers.has(id))
   for (const phase of drill.phases) {
     const given = answers.get(phase.id)
@@ -99,7 +102,8 @@ export async function answerTo(phase: Phase, drill: Drill, answers: Answers, io:
   const given = answers.get(phase.id)
   const isSimulated = drill.mode === 'rehearse'
   if (given !== undefined) return isSimulated ? given : { by: given.by, answer: given.answer }
-  if (!io.interactive) throw new Unanswered(`the phase ${phase.id} needs an answer, but the terminal is not interactive`)
+  if (!io.interactive)
+    throw new Unanswered(`the phase ${phase.id} needs an answer, but the terminal is not interactive`)
   const prompt =
     'prompt' in phase
       ? phase.prompt

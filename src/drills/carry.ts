@@ -55,7 +55,8 @@ export async function runLiveDrill(
   const { of, id, io, kept, keep } = job
   const { drill, playbook, identity } = of
   const canaries = canariesOf(playbook.topology, drill.canaries.from)
-  if (canaries === undefined) throw new Quit('invalid', `${playbook.topology.name} has no registry for the drill to test`)
+  if (canaries === undefined)
+    throw new Quit('invalid', `${playbook.topology.name} has no registry for the drill to test`)
   const stage: DrillStage = {
     id,
     drill,
@@ -117,19 +118,19 @@ function isBusinessHours(now: Date): boolean {
 
 /** Builds the environment for a drill on simulated hosts, in virtual time. */
 export function createSimulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
-const { models, facts, secret, file } = stageFor(playbook, estate)
-const clock = virtualClock(estate.clockMs)
-const connect = connectTwin(estate, models, clock)
-const ask = (question: string): Promise<never> => Promise.reject(new Error(`nobody answers: ${question}`))
-const openStore = (): Store => simulatedStore(estate)
-const { hosts } = playbook.topology
-return { hosts, connect, facts, secret, file, ask, clock, redact: createRedact(), openStore }
+  const { models, facts, secret, file } = stageFor(playbook, estate)
+  const clock = virtualClock(estate.clockMs)
+  const connect = connectTwin(estate, models, clock)
+  const ask = (question: string): Promise<never> => Promise.reject(new Error(`nobody answers: ${question}`))
+  const openStore = (): Store => simulatedStore(estate)
+  const { hosts } = playbook.topology
+  return { hosts, connect, facts, secret, file, ask, clock, redact: createRedact(), openStore }
 }
 
 /** Runs a drill on simulated hosts that match the playbook. Needs no real hosts or secrets. */
 export async function rehearseDrill(job: DrillPart): Promise<DrillOutcome> {
-const { playbook } = job.of
-const { estate } = await simulatedHosts(playbook, playbook)
-const world = createSimulatedWorld(playbook, estate)
-return runLiveDrill(job, world, openSessions(world.hosts, world.connect), 'pretended')
+  const { playbook } = job.of
+  const { estate } = await simulatedHosts(playbook, playbook)
+  const world = createSimulatedWorld(playbook, estate)
+  return runLiveDrill(job, world, openSessions(world.hosts, world.connect), 'pretended')
 }

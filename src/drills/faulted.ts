@@ -57,7 +57,8 @@ export async function rehearseDrillFaults(
       .map(({ kind, at }) => `${kind} at call ${at + 1}`)
       .join(', then in what is left of it ')
     const end = await carried(loaded, estate, injected, io)
-    if (end.on.length > 0) stuck.push(`${description}: ended ${end.outcome}, and still on: ${end.on.join(', ')}`)
+    if (end.on.length > 0)
+      stuck.push(`${description}: ended ${end.outcome}, and still on: ${end.on.join(', ')}`)
     else if (end.outcome !== 'done') early += 1
   }
   return {
@@ -78,9 +79,14 @@ export async function rehearseDrillFaults(
 }
 
 /** @param faults one failure to inject per attempt; a final attempt runs without a failure */
-async function carried(loaded: ValidDrill, before: Estate, faults: readonly Fault[], io: Io): Promise<Carried> {
-const world = createSimulatedWorld(loaded.playbook, structuredClone(before))
-const { hosts, connect } = world
+async function carried(
+  loaded: ValidDrill,
+  before: Estate,
+  faults: readonly Fault[],
+  io: Io,
+): Promise<Carried> {
+  const world = createSimulatedWorld(loaded.playbook, structuredClone(before))
+  const { hosts, connect } = world
   const drill = { ...loaded.drill, mode: 'rehearse' as const }
   const answers = supposedAnswers(drill)
   const events: Event[] = []

@@ -80,7 +80,8 @@ export function keptDrill(drillsDir: string, id: string | undefined): KeptDrill 
   try {
     const record = JSON.parse(readFileSync(join(location.folder, 'drill.json'), 'utf8')) as DrillRecord
     // oxlint-disable-next-line typescript/no-unnecessary-condition -- the value was read from a file and is not validated
-    if (record.format !== 'runbook.drill-run/1') throw new Error('drill.json has a format that this version does not know')
+    if (record.format !== 'runbook.drill-run/1')
+      throw new Error('drill.json has a format that this version does not know')
     return { at: location, record, past: readJournal(location.journal) }
   } catch (error) {
     throw new Quit(

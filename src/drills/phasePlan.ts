@@ -68,7 +68,16 @@ export async function phasePlan(
     throw new Error(`the phase ${phase.id} has no plan`)
   const { recipe, hosts: lost } = phase
   const planRecovery = async (involved: readonly Product[], ignoredCode?: string): Promise<PhasePlan> => {
-    const planned = await planFor(playbook, phase, `the recipe ${recipe}`, involved, lost, world, sessions, ignoredCode)
+    const planned = await planFor(
+      playbook,
+      phase,
+      `the recipe ${recipe}`,
+      involved,
+      lost,
+      world,
+      sessions,
+      ignoredCode,
+    )
     const faults = await faultsOn(leftBehind(planned.plan, topology), world, sessions)
     return { ...planned, plan: givingUp(planned.plan, topology, faults) }
   }
@@ -80,7 +89,9 @@ export async function phasePlan(
   const store = world.openStore?.(spec.store, sessions)
   if (store === undefined) throw new Error('no backup store is available')
   const ownBackup = (await orQuit(store.folders())).find(name => name === drillId)
-  return planRecovery(restoreProducts(await verifiedSet({ store, spec, secret: world.secret, playbook }, ownBackup)))
+  return planRecovery(
+    restoreProducts(await verifiedSet({ store, spec, secret: world.secret, playbook }, ownBackup)),
+  )
 }
 
 async function faultsOn(
@@ -133,9 +144,13 @@ async function planFor(
     throw new Error(
       `${unreachable.join(', ')} cannot be reached; list lost hosts under 'on' of the phase ${phase.id}`,
     )
-  const errors = surveyed.findings.filter(({ severity, code }) => severity === 'error' && code !== ignoredCode)
+  const errors = surveyed.findings.filter(
+    ({ severity, code }) => severity === 'error' && code !== ignoredCode,
+  )
   if (errors.length > 0)
-    throw new Error(`${subject} is refused: ${errors.map(finding => `${finding.code} ${finding.message}`).join('; ')}`)
+    throw new Error(
+      `${subject} is refused: ${errors.map(finding => `${finding.code} ${finding.message}`).join('; ')}`,
+    )
   return { plan: surveyed.plan, observed: { facts: surveyed.facts, refs: surveyed.refs }, faults: [] }
 }
 

@@ -36,7 +36,11 @@ export function reportOf({ at, record, past }: KeptDrill): DrillReport {
   const journal = createHash('sha256').update(readFileSync(at.journal).subarray(0, past.bytes)).digest('hex')
   const earlierIds = drillIds(dirname(at.folder)).filter(id => id < at.id && id.includes(record.drill.name))
   const { note } = past
-  return drillReport({ ...record, journal, ...(note !== undefined && { note }) }, past.events, earlierIds.at(-1))
+  return drillReport(
+    { ...record, journal, ...(note !== undefined && { note }) },
+    past.events,
+    earlierIds.at(-1),
+  )
 }
 
 export function formOf(saved: KeptDrill, format: ReportForm): string {

@@ -29,7 +29,11 @@ export function signReport(drill: DrillFolder, key: string, io: Io): number {
 export function verifyReport(drill: DrillFolder, allowed: string, io: Io): number {
   const [manifest, signaturePath] = [join(drill.folder, MANIFEST), join(drill.folder, `${MANIFEST}.sig`)]
   if (!existsSync(manifest) || !existsSync(signaturePath))
-    throw new Quit('refused', `${drill.id} is not signed`, `runbook drill report ${drill.id} --sign --key KEY`)
+    throw new Quit(
+      'refused',
+      `${drill.id} is not signed`,
+      `runbook drill report ${drill.id} --sign --key KEY`,
+    )
   const text = readFileSync(manifest, 'utf8')
   const list = resolve(io.cwd, allowed)
   const principals = sshKeygen(['-Y', 'find-principals', '-f', list, '-s', signaturePath], '')

@@ -5,37 +5,40 @@ import { condition } from './overview.ts'
 import { outlookOf, placeOf } from './places.ts'
 import type { PlanReport } from './text.ts'
 
-/** So many hosts that do the same are still shown one by one. */
+/** Up to this many equivalent items are listed individually. Larger groups are collapsed. */
 export const MOST_SINGLE = 5
 
-/** Neighbours in a list for which `alike` holds, together where there are many of them; the others by themselves. */
-export function together<T>(all: readonly T[], alike: (a: T, b: T) => boolean): readonly (readonly T[])[] {
+/** Groups adjacent items that match. Small groups are split back into single items. */
+export function together<T>(
+  items: readonly T[],
+  matches: (a: T, b: T) => boolean,
+): readonly (readonly T[])[] {
   const groups: T[][] = []
-  for (const one of all) {
+  for (const item of items) {
     const group = groups.at(-1)
-    const before = group?.at(-1)
-    if (group !== undefined && before !== undefined && alike(before, one)) group.push(one)
-    else groups.push([one])
+    const previous = group?.at(-1)
+    if (group !== undefined && previous !== undefined && matches(previous, item)) group.push(item)
+    else groups.push([item])
   }
-  return groups.flatMap(group => (group.length > MOST_SINGLE ? [group] : group.map(one => [one])))
+  return groups.flatMap(group => (group.length > MOST_SINGLE ? [group] : group.map(item => [item])))
 }
 
-/** Those with the same key, together where the first one is if there are many of them; the others stay where they are. */
-export function gathered<T>(all: readonly T[], keyOf: (one: T) => string): readonly (readonly T[])[] {
+/** Groups items by key, placing each group at its first item. Items of small groups stay single and in place. */
+export function gathered<T>(items: readonly T[], keyOf: (item: T) => string): readonly (readonly T[])[] {
   const groups = new Map<string, T[]>()
-  const keyed = all.map(one => {
-    const key = keyOf(one)
+  const keyed = items.map(item => {
+    const key = keyOf(item)
     const group = groups.get(key) ?? []
     groups.set(key, group)
-    group.push(one)
-    return { one, group }
+    group.push(item)
+    return { one: item, group }
   })
-  return keyed.flatMap(({ one, group }) =>
-    group.length <= MOST_SINGLE ? [[one]] : group[0] === one ? [group] : [],
+  return keyed.flatMap(({ one: item, group }) =>
+    group.length <= MOST_SINGLE ? [[item]] : group[0] === item ? [group] : [],
   )
 }
 
-/** Steps of one entry of the playbook that say and do the same, each on its own host, one right after another. */
+/** Groups consecutive steps that do the same thing on different hosts. */
 export function alikeSteps(report: PlanReport, steps: readonly Step[]): readonly (readonly Step[])[] {
   const { plan } = report
   return together(
@@ -47,15 +50,15 @@ export function alikeSteps(report: PlanReport, steps: readonly Step[]): readonly
 
 const known = new WeakMap<PlanReport, Map<Step, string>>()
 
-/** All that is shown of a step, as it is for any host: steps with the same words are told of once. */
+/** Returns a host-independent key for everything displayed about a step. Steps with equal keys can be shown as one. */
 export function wordsOf(report: PlanReport, step: Step): string {
-  const ofReport = known.get(report) ?? new Map<Step, string>()
-  known.set(report, ofReport)
-  const before = ofReport.get(step)
-  if (before !== undefined) return before
-  const words = wordsFor(report, step)
-  ofReport.set(step, words)
-  return words
+  const signatures = known.get(report) ?? new Map<Step, string>()
+  known.set(report, signatures)
+  const cached = signatures.get(step)
+  if (cached !== undefined) return cached
+  const signature = wordsFor(report, step)
+  signatures.set(step, signature)
+  return signature
 }
 
 function wordsFor(report: PlanReport, step: Step): string {
@@ -68,7 +71,7 @@ function wordsFor(report: PlanReport, step: Step): string {
     step.risk,
     step.opaque,
     takesOf(step, report.paces).p50Seconds,
-    // The run that left a note is known by its number; which step is the cause differs by host.
+    // Ignore step numbers in the condition, which differ per host, but keep the run id in "owed since run …".
     why.startsWith('owed') ? why : why.replaceAll(/\d+/g, ''),
     onAny(
       report,
@@ -89,7 +92,7 @@ function changesOf({ present = new Map() }: PlanReport, step: Step): string {
   return JSON.stringify(fileChanges(step, present).map(({ path, diff, note }) => [path, diff, note]))
 }
 
-/** '7', or '101-150' of many. */
+/** Formats step numbers as '7', as the range '101-150', or as '101 …' if they are not consecutive. */
 export function numbersOf({ plan }: PlanReport, steps: readonly Step[]): string {
   const numbers = steps.map(({ id }) => placeOf(plan, id))
   const [first = 0] = numbers
@@ -101,53 +104,53 @@ export function numbersOf({ plan }: PlanReport, steps: readonly Step[]): string 
       : `${first} …`
 }
 
-/** What a step that many hosts share is called: 'Time service on w1 to w50'. */
-export function titleOfAll([step, ...beside]: readonly Step[]): string {
+/** Returns the title for a group of equivalent steps, such as 'Time service on w1 to w50'. */
+export function titleOfAll([step, ...others]: readonly Step[]): string {
   if (step === undefined) return ''
-  return beside.length === 0
+  return others.length === 0
     ? step.title
-    : titleOn(step, hostsNamed([step, ...beside].map(({ host }) => host)))
+    : titleOn(step, hostsNamed([step, ...others].map(({ host }) => host)))
 }
 
 /**
- * Words of a step that name its host, as in 'site/time-service@w1', as they are for all hosts alike. To a balancer each host goes by its name
- * and address.
+ * Replaces the step's host in a text with a placeholder: 'site/ntp@w1' becomes 'site/ntp@HOST'. For drain steps, also
+ * replaces the plain host name and address, which the load balancer uses.
  */
-export function onAny({ plan }: Pick<PlanReport, 'plan'>, { host, kind }: Step, words: string): string {
-  const notes = inPlaceOf(`@${host}`, '@HOST', words)
-  if (kind !== DRAIN) return notes
-  return inPlaceOf(plan.hosts[host]?.address ?? host, 'ADDRESS', inPlaceOf(host, 'HOST', notes))
+export function onAny({ plan }: Pick<PlanReport, 'plan'>, { host, kind }: Step, text: string): string {
+  const masked = inPlaceOf(`@${host}`, '@HOST', text)
+  if (kind !== DRAIN) return masked
+  return inPlaceOf(plan.hosts[host]?.address ?? host, 'ADDRESS', inPlaceOf(host, 'HOST', masked))
 }
 
-/** In whole words only: w1 is not in w10. */
-function inPlaceOf(name: string, other: string, words: string): string {
-  return words.split(name).reduce((before, after) => {
+/** Matches whole words only, so replacing w1 leaves w10 unchanged. */
+function inPlaceOf(name: string, replacement: string, text: string): string {
+  return text.split(name).reduce((before, after) => {
     const isPart = /^[\w.-]/.test(after) || (!name.startsWith('@') && /[\w.-]$/.test(before))
-    return `${before}${isPart ? name : other}${after}`
+    return `${before}${isPart ? name : replacement}${after}`
   })
 }
 
 const DRAIN = 'steps.drain'
 
-/** A step's title with other words in place of its host, or without it. */
-export function titleOn({ title, host, kind }: Step, words?: string): string {
-  // 'Take w1 out of app on lb'
-  if (kind === DRAIN) return title.replace(` ${host} `, ` ${words ?? 'each host'} `)
+/** Replaces the host name in a step's title, or removes it if no replacement is given. */
+export function titleOn({ title, host, kind }: Step, replacement?: string): string {
+  // Drain titles have the host in the middle: 'Take w1 out of app on lb'.
+  if (kind === DRAIN) return title.replace(` ${host} `, ` ${replacement ?? 'each host'} `)
   if (!title.endsWith(` on ${host}`)) return title
-  return `${title.slice(0, -host.length - 4)}${words === undefined ? '' : ` on ${words}`}`
+  return `${title.slice(0, -host.length - 4)}${replacement === undefined ? '' : ` on ${replacement}`}`
 }
 
-/** 'w1 to w50', 'db, w1 to w9'. All are named, since a plan says whom it is about. */
+/** Lists all hosts, shortening numbered sequences to ranges: 'db, w1 to w9'. */
 export function hostsNamed(hosts: readonly HostName[]): string {
   const sorted = hosts
     .map(partsOf)
     .sort((a, b) => (a.stem < b.stem ? -1 : a.stem > b.stem ? 1 : Number(a.digits) - Number(b.digits)))
   const runs: Parts[][] = []
-  for (const one of sorted) {
+  for (const host of sorted) {
     const run = runs.at(-1)
-    const before = run?.at(-1)
-    if (run !== undefined && before !== undefined && follows(before, one)) run.push(one)
-    else runs.push([one])
+    const previous = run?.at(-1)
+    if (run !== undefined && previous !== undefined && follows(previous, host)) run.push(host)
+    else runs.push([host])
   }
   return runs
     .flatMap(run =>
@@ -156,7 +159,7 @@ export function hostsNamed(hosts: readonly HostName[]): string {
     .join(', ')
 }
 
-/** A name by its last number and what stands around it. */
+/** A host name split into its last number (`digits`) and the surrounding text (`stem`). */
 interface Parts {
   readonly name: HostName
   readonly stem: string
@@ -168,8 +171,8 @@ function partsOf(name: HostName): Parts {
   return { name, stem: `${before}#${after}`, digits }
 }
 
-/** w09 is followed by w10, w9 too, and never by w010. */
-function follows(before: Parts, { stem, digits }: Parts): boolean {
-  if (stem !== before.stem || digits === '') return false
-  return digits === String(Number(before.digits) + 1).padStart(before.digits.length, '0')
+/** Respects zero padding: w10 follows both w09 and w9, but w010 follows neither. */
+function follows(previous: Parts, { stem, digits }: Parts): boolean {
+  if (stem !== previous.stem || digits === '') return false
+  return digits === String(Number(previous.digits) + 1).padStart(previous.digits.length, '0')
 }

@@ -5,7 +5,7 @@ import { placeOf } from './places.ts'
 import type { PlanReport } from './text.ts'
 import { laterTurns } from './turns.ts'
 
-/** Dangers of the same kind that many hosts share, each with its steps. */
+/** Merges the risk rows that many hosts share into one row with all their steps. */
 export function alikeRisks(
   report: PlanReport,
 ): readonly (Omit<RiskRow, 'step' | 'number'> & { readonly steps: readonly Step[] })[] {
@@ -15,7 +15,6 @@ export function alikeRisks(
   )
 }
 
-/** The same of steps alone. */
 export function alikeRisky(report: PlanReport, risky: readonly Step[]): readonly (readonly Step[])[] {
   return grouped(
     report,
@@ -25,21 +24,21 @@ export function alikeRisky(report: PlanReport, risky: readonly Step[]): readonly
   )
 }
 
-/** Neighbours that are alike, and what hosts do in their turns, where there are many of them. */
+/** Groups items whose steps are equivalent and either adjacent or repeated in the batches of a rolling change. */
 function grouped<T>(
   report: PlanReport,
-  all: readonly T[],
-  stepOf: (one: T) => Step,
+  items: readonly T[],
+  stepOf: (item: T) => Step,
   isSame: (a: T, b: T) => boolean,
 ): readonly (readonly T[])[] {
   const firsts = new Map(laterTurns(report, movingSteps(report)).flatMap(turn => [...turn.firsts]))
   const turns = new Map<Step, T[]>()
-  for (const one of all) {
-    const step = stepOf(one)
+  for (const item of items) {
+    const step = stepOf(item)
     const first = firsts.get(step) ?? step
     const group = turns.get(first)
-    if (group?.[0] !== undefined && isSame(group[0], one)) group.push(one)
-    else turns.set(group === undefined ? first : step, [one])
+    if (group?.[0] !== undefined && isSame(group[0], item)) group.push(item)
+    else turns.set(group === undefined ? first : step, [item])
   }
   return together([...turns.values()], ([a, ...others], [b, ...more]) => {
     if (a === undefined || b === undefined || others.length + more.length > 0 || !isSame(a, b)) return false
@@ -47,5 +46,5 @@ function grouped<T>(
     return (
       placeOf(report.plan, step.id) === placeOf(report.plan, before.id) + 1 && isAlike(report, before, step)
     )
-  }).map(some => some.flat())
+  }).map(groups => groups.flat())
 }

@@ -2,36 +2,39 @@ import * as overview from './overview.ts'
 import { seenReport } from './seen.ts'
 import type { PlanReport } from './text.ts'
 
-/** One finding or risk at a line of the playbook. */
+/** A finding or risk attached to a line of the playbook. */
 export interface Annotation {
-  /** 'RB0312', or 'risk.irreversible' and the like. */
+  /** A finding code such as 'RB0312', or a risk type such as 'risk.irreversible'. */
   readonly code: string
   readonly severity: 'error' | 'warning' | 'note'
   readonly message: string
   readonly help?: string
   readonly file: string
-  /** From 1. */
+  /** Starts at 1. */
   readonly line: number
   readonly column: number
   readonly step?: string
 }
 
-/** Where each host stands in the playbook, as `file:line:column`. */
+/** The position of each host in the playbook, as `file:line:column`. */
 export interface Places {
   readonly [host: string]: string
 }
 
-/** Findings and risks, the worst first. What has no place of its own is put at the head of the playbook. */
-export function annotations(given: PlanReport, playbook: string, places: Places): readonly Annotation[] {
-  const report = seenReport(given)
+/** Lists findings and risks, most severe first. Items without a location point to line 1 of the playbook. */
+export function annotations(rawReport: PlanReport, playbook: string, places: Places): readonly Annotation[] {
+  const report = seenReport(rawReport)
   const rank = { error: 0, warning: 1, note: 2 }
   const found = report.findings.map(({ finding, place }): Annotation => {
-    const at = parsePlace(place ?? (finding.host === undefined ? undefined : places[finding.host]), playbook)
+    const location = parsePlace(
+      place ?? (finding.host === undefined ? undefined : places[finding.host]),
+      playbook,
+    )
     const { code, severity, message, help } = finding
-    return { code, severity, message, ...(help !== undefined && { help }), ...at }
+    return { code, severity, message, ...(help !== undefined && { help }), ...location }
   })
   const risky = overview.riskRows(report).map((row): Annotation => {
-    // Nothing is wrong with the playbook: a dangerous step is at most a warning at its line.
+    // A risky step is not a mistake in the playbook, so it is at most a warning.
     const severity = row.severity === 'note' ? 'note' : 'warning'
     return {
       code: `risk.${row.step.opaque === true ? 'opaque' : row.step.risk === 'none' ? 'margin' : row.step.risk}`,

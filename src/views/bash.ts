@@ -10,25 +10,25 @@ import { seenReport } from './seen.ts'
 import type { PlanReport } from './text.ts'
 
 /**
- * The plan as a script for a person: bash and ssh are all it needs. Secrets come from environment variables that its head
- * names. What only a person can judge it shows and asks; every loop ends. It writes no journal: `runbook` is the better way.
+ * Exports the plan as an interactive script that needs only bash and ssh. Secrets come from environment variables. The
+ * operator confirms each check by eye. The script writes no journal, so `runbook apply` is preferable.
  */
-export function planBash(given: PlanReport, questions: Questions): string {
-  const report = seenReport(given)
-  const moving = overview.movingSteps(report)
-  // As they are: the script logs in with them.
-  const { hosts } = given.plan
-  const names = new Names(moving, hosts, questions)
+export function planBash(rawReport: PlanReport, facts: Questions): string {
+  const report = seenReport(rawReport)
+  const pending = overview.movingSteps(report)
+  // Use the unescaped host data, because the script logs in with it.
+  const { hosts } = rawReport.plan
+  const variables = new Names(pending, hosts, facts)
   return [
     '#!/usr/bin/env bash',
     `# ${oneLine(report.plan.name)}: plan ${report.digest}`,
     `# ${oneLine(overview.levelWords(report))}. Run it in the playbook's folder.`,
     'set -uo pipefail',
-    // A Mac comes with 3.2.
+    // macOS ships bash 3.2, which lacks associative arrays.
     '[ "${BASH_VERSINFO[0]}" -ge 4 ] || { echo \'this needs bash 4 or later; on a Mac: brew install bash, and run it with that\' >&2; exit 1; }',
     '',
     '# Secrets, by environment variable:',
-    ...[...names.secrets].map(
+    ...[...variables.secrets].map(
       ([reference, name]) =>
         `: "\${${name}:?set it to the secret ${visibleLine(reference.replace(/["$`\\}]/g, '')).replaceAll('\\', '')}}"`,
     ),
@@ -36,35 +36,35 @@ export function planBash(given: PlanReport, questions: Questions): string {
     BASH_HEAD,
     '',
     "# host  user@address  port  jump host  how commands become root's",
-    ...Object.values(hosts).map(host => hostLine(host, names)),
-    ...[...names.files].map(([file, { name, sha256 }]) => `pinned ${name} ${exact(file)} ${sha256}`),
-    ...moving.flatMap(step => stepLines(report, step, names, questions)),
+    ...Object.values(hosts).map(host => hostLine(host, variables)),
+    ...[...variables.files].map(([file, { name, sha256 }]) => `pinned ${name} ${exact(file)} ${sha256}`),
+    ...pending.flatMap(step => stepLines(report, step, variables, facts)),
     '',
     "echo 'All steps are done.'",
     '',
   ].join('\n')
 }
 
-/** Which variable stands for which secret, file and late value. */
+/** Assigns a shell variable to each secret, each file and each value that is looked up at run time. */
 class Names {
   readonly secrets = new Map<string, string>()
   readonly files = new Map<string, { readonly name: string; readonly sha256: string }>()
   readonly lates = new Map<string, string>()
 
-  constructor(steps: readonly Step[], hosts: { readonly [name: string]: Host }, questions: Questions) {
+  constructor(steps: readonly Step[], hosts: { readonly [name: string]: Host }, facts: Questions) {
     const visit = (value: unknown): void => {
       if (Array.isArray(value)) {
         value.forEach(visit)
         return
       }
       if (typeof value !== 'object' || value === null) return
-      const one = value as { readonly [key: string]: unknown }
-      if (typeof one['secret'] === 'string') this.secret(one['secret'])
-      if (typeof one['file'] === 'string' && typeof one['sha256'] === 'string')
-        this.file(one['file'], one['sha256'])
-      if (typeof one['fact'] === 'string' && typeof one['host'] === 'string')
-        visit(questions.get(one['fact'])?.probe(one['args'] as Check['is'] | undefined))
-      Object.values(one).forEach(visit)
+      const node = value as { readonly [key: string]: unknown }
+      if (typeof node['secret'] === 'string') this.secret(node['secret'])
+      if (typeof node['file'] === 'string' && typeof node['sha256'] === 'string')
+        this.file(node['file'], node['sha256'])
+      if (typeof node['fact'] === 'string' && typeof node['host'] === 'string')
+        visit(facts.get(node['fact'])?.probe(node['args'] as Check['is'] | undefined))
+      Object.values(node).forEach(visit)
     }
     visit(hosts)
     visit(steps)
@@ -92,13 +92,13 @@ class Names {
   }
 }
 
-function hostLine({ name, user, address, port, jump, sudo }: Host, names: Names): string {
+function hostLine({ name, user, address, port, jump, sudo }: Host, variables: Names): string {
   const root = sudo === 'no' ? 'no' : sudo === 'nopasswd' ? 'nopasswd' : 'password'
-  const password = typeof sudo === 'object' ? ` "$${names.secret(sudo.secret)}"` : ''
+  const password = typeof sudo === 'object' ? ` "$${variables.secret(sudo.secret)}"` : ''
   return `host ${quote(name)} ${exact(`${user}@${address}`)} ${port} ${quote(jump ?? '')} ${root}${password}`
 }
 
-function stepLines(report: PlanReport, step: Step, names: Names, questions: Questions): readonly string[] {
+function stepLines(report: PlanReport, step: Step, variables: Names, facts: Questions): readonly string[] {
   const number = overview.numberOf(report, step)
   const { goal, requires } = judgedByHand(step)
   return [
@@ -107,16 +107,16 @@ function stepLines(report: PlanReport, step: Step, names: Names, questions: Ques
     `step_${number}() {`,
     ...[
       `title ${quote(`${number}. ${step.title}`)}`,
-      ...(step.given === undefined ? [] : [`${givenLine(step.given, names, questions)} || return 0`]),
-      ...(goal.length === 0 ? [] : [`if ${and(goal, names, questions, 'held', 0)}; then return 0; fi`]),
+      ...(step.given === undefined ? [] : [`${givenLine(step.given, variables, facts)} || return 0`]),
+      ...(goal.length === 0 ? [] : [`if ${and(goal, variables, facts, 'held', 0)}; then return 0; fi`]),
       ...requires.map(
-        check => `${ask(check, names, questions, 'needs', 30)} || stop ${quote(`${step.id} may not begin`)}`,
+        check => `${ask(check, variables, facts, 'needs', 30)} || stop ${quote(`${step.id} may not begin`)}`,
       ),
       ...(step.risk === 'irreversible' ? [`agree ${quote(`Nothing undoes this: ${step.title}.`)}`] : []),
-      ...step.run.flatMap(op => opLines(op, step, names, questions)),
+      ...step.run.flatMap(op => opLines(op, step, variables, facts)),
       ...goal.map(
         check =>
-          `${ask(check, names, questions, 'until', step.withinSeconds)} || stop ${quote(`${step.id} did not reach its goal`)}`,
+          `${ask(check, variables, facts, 'until', step.withinSeconds)} || stop ${quote(`${step.id} did not reach its goal`)}`,
       ),
     ].map(line => `  ${line}`),
     '}',
@@ -124,87 +124,91 @@ function stepLines(report: PlanReport, step: Step, names: Names, questions: Ques
   ]
 }
 
-function opLines(op: Op, step: Step, names: Names, questions: Questions): readonly string[] {
+function opLines(op: Op, step: Step, variables: Names, facts: Questions): readonly string[] {
   if ('ask' in op) return [`agree ${quote(visible(op.ask))}`]
   if ('await' in op)
     return op.await.map(
       check =>
-        `${ask(check, names, questions, 'until', op.withinSeconds)} || stop ${quote(`${step.id}: it did not come true in time`)}`,
+        `${ask(check, variables, facts, 'until', op.withinSeconds)} || stop ${quote(`${step.id}: it did not come true in time`)}`,
     )
-  // A shell has no store, and its variables hold no large file; a person does it, and says so.
+  // Bash cannot access the backup store or hold large files in variables, so the operator does these by hand.
   if ('store' in op || 'send' in op || 'copy' in op)
     return [`agree ${quote(`By hand, on ${op.on ?? step.host}: ${showOp(op)}.`)}`]
   const on = quote(op.on ?? step.host)
   if ('write' in op)
     return [
-      ...lateLines([op.content], names, questions),
-      `input=${word(op.content, names)}`,
+      ...lateLines([op.content], variables, facts),
+      `input=${word(op.content, variables)}`,
       `put ${on} ${exact(op.write)} ${op.mode} || stop ${quote(`${step.id}: ${visibleLine(op.write)} could not be written`)}`,
     ]
   return [
-    ...lateLines(parts(op.exec), names, questions),
-    ...callLines(op.exec, names),
+    ...lateLines(parts(op.exec), variables, facts),
+    ...callLines(op.exec, variables),
     `on ${on} ${op.timeoutSeconds} ${exact(op.failsOn ?? '')} || stop ${quote(`${step.id}: a command failed on ${op.on ?? step.host}`)}`,
   ]
 }
 
-/** Sets `words`, `vars` and `input` for `on`. */
-function callLines(command: Command, names: Names): readonly string[] {
-  const env = Object.entries(command.env ?? {}).map(([name, value]) => `${quote(name)} ${word(value, names)}`)
+/** Sets the variables `words`, `vars` and `input`, which the script's `on` and `judge` functions read. */
+function callLines(command: Command, variables: Names): readonly string[] {
+  const env = Object.entries(command.env ?? {}).map(
+    ([name, value]) => `${quote(name)} ${word(value, variables)}`,
+  )
   return [
-    `words=(${command.argv.map(value => word(value, names)).join(' ')})`,
+    `words=(${command.argv.map(value => word(value, variables)).join(' ')})`,
     `vars=(${env.join(' ')})`,
-    `input=${command.stdin === undefined ? "''" : word(command.stdin, names)}`,
+    `input=${command.stdin === undefined ? "''" : word(command.stdin, variables)}`,
   ]
 }
 
-/** Asks for the values that are known only now, by the probe of their own fact. */
-function lateLines(values: readonly Value[], names: Names, questions: Questions): readonly string[] {
+/** Renders the commands that look up values known only at run time, such as join tokens. */
+function lateLines(values: readonly Value[], variables: Names, facts: Questions): readonly string[] {
   const found = new Map<string, { readonly fact: FactRef; readonly pick: string }>()
   const visit = (value: Value): void => {
     if (typeof value === 'string') return
-    if ('fact' in value) found.set(names.late(value.fact, value.pick), value)
+    if ('fact' in value) found.set(variables.late(value.fact, value.pick), value)
     else if ('join' in value) value.join.forEach(visit)
     else if ('json' in value) visit(value.json)
   }
   values.forEach(visit)
   return [...found].flatMap(([name, { fact, pick }]) => {
-    const question = questions.get(fact.fact)
-    if (question === undefined) return [`stop ${quote(`no question is called ${fact.fact}`)}`]
-    const filter = question.picks?.[pick] ?? ''
+    const definition = facts.get(fact.fact)
+    if (definition === undefined) return [`stop ${quote(`no question is called ${fact.fact}`)}`]
+    const filter = definition.picks?.[pick] ?? ''
     return [
-      ...callLines(question.probe(fact.args), names),
-      `late ${name} ${quote(fact.host)} ${quote(`${fact.fact} ${pick}`)} ${question.secret === true ? 'secret' : 'open'} ${quote(filter)}`,
+      ...callLines(definition.probe(fact.args), variables),
+      `late ${name} ${quote(fact.host)} ${quote(`${fact.fact} ${pick}`)} ${definition.secret === true ? 'secret' : 'open'} ${quote(filter)}`,
     ]
   })
 }
 
-function ask(check: Check, names: Names, questions: Questions, how: string, seconds: number): string {
-  const probe = questions.get(check.fact)?.probe(check.args)
+function ask(check: Check, variables: Names, facts: Questions, mode: string, seconds: number): string {
+  const probe = facts.get(check.fact)?.probe(check.args)
   if (probe === undefined) return `stop ${quote(`no question is called ${check.fact}`)}`
-  const set = [...lateLines(parts(probe), names, questions), ...callLines(probe, names)].join('; ')
-  return `{ ${set}; judge ${how} ${quote(check.host)} ${seconds} ${quote(showCheck(check))}; }`
+  const assignments = [...lateLines(parts(probe), variables, facts), ...callLines(probe, variables)].join(
+    '; ',
+  )
+  return `{ ${assignments}; judge ${mode} ${quote(check.host)} ${seconds} ${quote(showCheck(check))}; }`
 }
 
-/** Shows what the host is, and leaves it to a person whether the condition holds. */
+/** Prints a fact about the host and asks the operator whether the step's condition holds. */
 function givenLine(
   { ask: { fact, host, args }, condition }: NonNullable<Step['given']>,
-  names: Names,
-  questions: Questions,
+  variables: Names,
+  facts: Questions,
 ): string {
-  const probe = questions.get(fact)?.probe(args)
-  const set = probe === undefined ? '' : `${callLines(probe, names).join('; ')}; `
-  return `{ ${set}judge held ${quote(host)} 0 ${quote(condition)}; }`
+  const probe = facts.get(fact)?.probe(args)
+  const assignments = probe === undefined ? '' : `${callLines(probe, variables).join('; ')}; `
+  return `{ ${assignments}judge held ${quote(host)} 0 ${quote(condition)}; }`
 }
 
 function and(
-  some: readonly Check[],
-  names: Names,
-  questions: Questions,
-  how: string,
+  checks: readonly Check[],
+  variables: Names,
+  facts: Questions,
+  mode: string,
   seconds: number,
 ): string {
-  return some.map(check => ask(check, names, questions, how, seconds)).join(' && ')
+  return checks.map(check => ask(check, variables, facts, mode, seconds)).join(' && ')
 }
 
 function parts(command: Command): readonly Value[] {
@@ -215,18 +219,17 @@ function parts(command: Command): readonly Value[] {
   ]
 }
 
-/** A value as one word of bash. */
-function word(value: Value, names: Names): string {
+function word(value: Value, variables: Names): string {
   if (typeof value === 'string') return exact(value)
-  if ('secret' in value) return `"$${names.secret(value.secret)}"`
-  if ('fact' in value) return `"$${names.late(value.fact, value.pick)}"`
-  if ('file' in value) return `"$${names.file(value.file, value.sha256)}"`
-  if ('join' in value) return value.join.map(part => word(part, names)).join('') || "''"
+  if ('secret' in value) return `"$${variables.secret(value.secret)}"`
+  if ('fact' in value) return `"$${variables.late(value.fact, value.pick)}"`
+  if ('file' in value) return `"$${variables.file(value.file, value.sha256)}"`
+  if ('join' in value) return value.join.map(part => word(part, variables)).join('') || "''"
   if ('run' in value) return 'by-hand'
-  return `"$(json ${word(value.json, names)})"`
+  return `"$(json ${word(value.json, variables)})"`
 }
 
-/** A text as bash reads it back. What nobody would see is written as bytes, so that who reads the script sees what it does. */
+/** Quotes text for bash. Invisible characters become hex escapes, so that a reader sees what the script really does. */
 function exact(text: string): string {
   if (visible(text) === text) return quote(text)
   const escaped = replaceUnseen(text.replace(/[\\']/g, '\\$&'), character =>

@@ -1,4 +1,7 @@
-/** What every script of `planBash` begins with. Secrets reach hosts on standard input, so no list of processes shows them. */
+/**
+ * Helper functions at the top of every exported bash script. Secrets are sent on stdin to keep them out of process
+ * lists.
+ */
 export const BASH_HEAD = String.raw`declare -A target port jump root rootpw
 words=() vars=() input=''
 host() { target[$1]=$2 port[$1]=$3 jump[$1]=$4 root[$1]=$5 rootpw[$1]=${'$'}{6-}; }

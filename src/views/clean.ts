@@ -2,12 +2,11 @@ import { stripVTControlCharacters } from 'node:util'
 import { visible } from '../plan/visible.ts'
 import type { Event } from '../run/event.ts'
 
-/** What colours and progress bars are made of. */
 const control = /[\u0000-\u0009\u000B-\u001F\u007F-\u009F]/
 
 /**
- * What a host prints, made safe to show: without colours, tabs as spaces, and of a line that a carriage return rewrites (a progress bar) what
- * stood there last. Anything else that nobody would see is spelt out.
+ * Makes a host's output safe to display: strips colours, expands tabs, keeps only the final state of lines rewritten
+ * with a carriage return (progress bars), and escapes other invisible characters.
  */
 export function clean(text: string): string {
   if (!control.test(text)) return visible(text)
@@ -18,12 +17,12 @@ export function clean(text: string): string {
   return visible(plain)
 }
 
-/** An event whose every text is clean. Views are fed with these only. */
+/** Sanitizes every string in an event. Views must only receive sanitized events. */
 export function cleanEvent(event: Event): Event {
   return isClean(event) ? event : (deep(event) as Event)
 }
 
-/** Nearly all are. */
+/** Avoids copying in the common case that an event needs no changes. */
 function isClean(value: unknown): boolean {
   if (typeof value === 'string') return clean(value) === value
   return typeof value !== 'object' || value === null || Object.values(value).every(isClean)

@@ -4,10 +4,9 @@ import type { Run } from '../run/fold.ts'
 import { latest, type OnPath } from './estimate.ts'
 import { count, duration } from './layout.ts'
 
-/** Kinds of step that are named; the rest is seldom worth a thought. */
 const MOST_NAMED = 3
 
-/** In a shorter run there is nothing to win. */
+/** Shorter runs get no breakdown of where the time went. */
 const LEAST_SECONDS = 60
 
 interface Ran {
@@ -16,69 +15,69 @@ interface Ran {
   readonly endedMs: number
 }
 
-/** What a run spent its time on: steps that each had to wait for the one before. */
+/** The critical path of a finished run: the chain of steps that each waited for the previous one. */
 export interface Spent {
   readonly path: readonly OnPath[]
-  /** Between them: a quorum held the next one back, a person was asked, or hosts were looked at. */
+  /** Total time between the steps, spent waiting for quorums, prompts or host checks. */
   readonly betweenSeconds: number
 }
 
 /**
- * Where the time of a run went. Undefined where that cannot be told: no step ran, or the run was interrupted and went on later.
- * @param tookSeconds as long as somebody waited for it
+ * Returns undefined if no step ran, or if the run was interrupted and resumed.
+ * @param tookSeconds wall-clock duration of the run
  */
 export function timeSpent({ steps }: Plan, run: Run, tookSeconds: number): Spent | undefined {
-  /** The step itself where it ran; else the last one that it let through. */
-  const through = new Map<StepId, Ran | undefined>()
+  /** Maps each step to its timing. Barriers and skipped steps map to the timing of their latest dependency. */
+  const timings = new Map<StepId, Ran | undefined>()
   const byPlace = new Map<string, Ran[]>()
   for (const step of steps) {
     const { startedAt, endedAt } = run.steps.get(step.id) ?? {}
     if (step.barrier || startedAt === undefined || endedAt === undefined) {
-      through.set(step.id, newest(step.needs.map(id => through.get(id))))
+      timings.set(step.id, newest(step.needs.map(id => timings.get(id))))
       continue
     }
     const ran = { step, beganMs: Date.parse(startedAt), endedMs: Date.parse(endedAt) }
-    through.set(step.id, ran)
+    timings.set(step.id, ran)
     for (const place of placesOf(step)) {
-      const there = byPlace.get(place)
-      if (there) there.push(ran)
+      const users = byPlace.get(place)
+      if (users) users.push(ran)
       else byPlace.set(place, [ran])
     }
   }
-  const last = newest([...through.values()])
+  const last = newest([...timings.values()])
   if (last === undefined) return undefined
-  // Steps of no length begin and end at once, so time alone does not tell which was first.
-  const seen = new Set<Ran>()
-  for (const there of byPlace.values()) there.sort((a, b) => a.endedMs - b.endedMs)
-  /** Whoever had a place last before this moment. The path goes back in time, so what ended later is no longer needed. */
-  const lastOf = (place: string, ms: number): Ran | undefined => {
-    const there = byPlace.get(place) ?? []
+  // Steps of zero duration can share timestamps, so track visited steps to avoid a cycle.
+  const visited = new Set<Ran>()
+  for (const users of byPlace.values()) users.sort((a, b) => a.endedMs - b.endedMs)
+  /** Finds the last step that used a host or lane before `ms`. Drops later steps, since the search moves backwards. */
+  const findPreviousUser = (place: string, ms: number): Ran | undefined => {
+    const users = byPlace.get(place) ?? []
     for (
-      let newest = there.at(-1);
-      newest && (newest.endedMs > ms || seen.has(newest));
-      newest = there.at(-1)
+      let newest = users.at(-1);
+      newest && (newest.endedMs > ms || visited.has(newest));
+      newest = users.at(-1)
     )
-      there.pop()
-    return there.at(-1)
+      users.pop()
+    return users.at(-1)
   }
   const path: OnPath[] = []
   let [betweenMs, firstMs] = [0, last.beganMs]
-  for (let one: Ran | undefined = last; one !== undefined;) {
-    const { step, beganMs, endedMs }: Ran = one
-    seen.add(one)
+  for (let current: Ran | undefined = last; current !== undefined;) {
+    const { step, beganMs, endedMs }: Ran = current
+    visited.add(current)
     path.push({ step, seconds: (endedMs - beganMs) / 1000 })
     firstMs = beganMs
-    one = newest([
-      ...step.needs.map(id => through.get(id)).filter(need => need && !seen.has(need)),
-      ...placesOf(step).map(place => lastOf(place, beganMs)),
+    current = newest([
+      ...step.needs.map(id => timings.get(id)).filter(need => need && !visited.has(need)),
+      ...placesOf(step).map(place => findPreviousUser(place, beganMs)),
     ])
-    if (one !== undefined) betweenMs += Math.max(0, beganMs - one.endedMs)
+    if (current !== undefined) betweenMs += Math.max(0, beganMs - current.endedMs)
   }
   if (last.endedMs - firstMs > (tookSeconds + 1) * 1000) return undefined
   return { path: path.reverse(), betweenSeconds: betweenMs / 1000 }
 }
 
-/** What is said of a run that somebody waited for: 'most of the time: …'. Nothing of a short one. */
+/** Returns the summary line 'most of the time: …', or undefined for a short run. */
 export function spentLine(plan: Plan, run: Run, tookSeconds: number): string | undefined {
   const spent = tookSeconds < LEAST_SECONDS ? undefined : timeSpent(plan, run, tookSeconds)
   if (spent === undefined) return undefined
@@ -87,35 +86,31 @@ export function spentLine(plan: Plan, run: Run, tookSeconds: number): string | u
   return `most of the time: ${pathWords(spent.path)}${between}`
 }
 
-/** 'dtr.join 6m 10s (2 steps), Install UCP on m1 2m 05s': what takes most of a path. Steps of one kind are told of together. */
-export function pathWords(path: readonly OnPath[], words: (seconds: number) => string = duration): string {
+/** Names the step kinds that take the most time: 'dtr.join 6m 10s (2 steps), Install UCP on m1 2m 05s'. */
+export function pathWords(
+  path: readonly OnPath[],
+  formatSeconds: (seconds: number) => string = duration,
+): string {
   const byKind = new Map<string, { seconds: number; readonly steps: Step[] }>()
   for (const { step, seconds } of path) {
-    const same = byKind.get(step.kind) ?? { seconds: 0, steps: [] }
-    same.seconds += seconds
-    same.steps.push(step)
-    byKind.set(step.kind, same)
+    const total = byKind.get(step.kind) ?? { seconds: 0, steps: [] }
+    total.seconds += seconds
+    total.steps.push(step)
+    byKind.set(step.kind, total)
   }
-  const all = path.reduce((sum, { seconds }) => sum + seconds, 0)
+  const totalSeconds = path.reduce((sum, { seconds }) => sum + seconds, 0)
   return [...byKind]
-    .filter(([, { seconds }]) => seconds >= all / 10)
+    .filter(([, { seconds }]) => seconds >= totalSeconds / 10)
     .sort(([, a], [, b]) => b.seconds - a.seconds)
     .slice(0, MOST_NAMED)
-    .map(
-      ([
-        kind,
-        {
-          seconds,
-          steps: [step, ...more],
-        },
-      ]) =>
-        more.length === 0
-          ? `${step?.title ?? kind} ${words(seconds)}`
-          : `${kind} ${words(seconds)} (${count(more.length + 1, 'step')})`,
+    .map(([kind, { seconds, steps }]) =>
+      steps.length === 1
+        ? `${steps[0]?.title ?? kind} ${formatSeconds(seconds)}`
+        : `${kind} ${formatSeconds(seconds)} (${count(steps.length, 'step')})`,
     )
     .join(', ')
 }
 
-function newest(all: readonly (Ran | undefined)[]): Ran | undefined {
-  return latest(all, ({ endedMs }) => endedMs)
+function newest(timings: readonly (Ran | undefined)[]): Ran | undefined {
+  return latest(timings, ({ endedMs }) => endedMs)
 }

@@ -3,44 +3,41 @@ import { canonical } from '../plan/canonical.ts'
 import { visibleJson } from '../plan/visible.ts'
 import { type ChangedStep, isSame, type PlanDifference } from '../plan/difference.ts'
 import { noPaint, type Paint } from './layout.ts'
+import { chooseFence } from './markdownText.ts'
 
-/** How two plans differ, for a person. */
-export function differenceText(between: PlanDifference, paint: Paint = noPaint): string {
-  if (isSame(between)) return `the same plan ${between.to.slice(0, 12)}\n`
-  const { added, removed, changed, unchanged, inputs } = between
+export function differenceText(diff: PlanDifference, paint: Paint = noPaint): string {
+  if (isSame(diff)) return `the same plan ${diff.to.slice(0, 12)}\n`
+  const { added, removed, changed, unchanged, inputs } = diff
   return [
     paint.bold(
-      `plan ${between.from.slice(0, 12)} -> ${between.to.slice(0, 12)}: ${counts(between)}, ${unchanged} the same`,
+      `plan ${diff.from.slice(0, 12)} -> ${diff.to.slice(0, 12)}: ${counts(diff)}, ${unchanged} the same`,
     ),
     ...(inputs.length === 0 ? [] : [`beside the steps: ${inputs.join(', ')}`]),
     ...removed.map(id => paint.red(`- ${id}`)),
     ...added.map(id => paint.green(`+ ${id}`)),
-    ...changed.flatMap(one => [
-      paint.yellow(`~ ${one.step}: ${one.members.join(', ')}`),
-      ...commandLines(one.commands).map(line => `    ${painted(line, paint)}`),
+    ...changed.flatMap(change => [
+      paint.yellow(`~ ${change.step}: ${change.members.join(', ')}`),
+      ...commandLines(change.commands).map(line => `    ${painted(line, paint)}`),
     ]),
   ]
     .join('\n')
     .concat('\n')
 }
 
-/** The same as Markdown. */
-export function differenceMarkdown(between: PlanDifference): string {
-  if (isSame(between)) return `The same plan \`${between.to.slice(0, 12)}\`.\n`
-  const { added, removed, changed, unchanged, inputs } = between
+export function differenceMarkdown(diff: PlanDifference): string {
+  if (isSame(diff)) return `The same plan \`${diff.to.slice(0, 12)}\`.\n`
+  const { added, removed, changed, unchanged, inputs } = diff
   return [
-    `#### Plan \`${between.from.slice(0, 12)}\` → \`${between.to.slice(0, 12)}\`: ${counts(between)}, ${unchanged} the same`,
+    `#### Plan \`${diff.from.slice(0, 12)}\` → \`${diff.to.slice(0, 12)}\`: ${counts(diff)}, ${unchanged} the same`,
     ...(inputs.length === 0 ? [] : ['', `Beside the steps: ${inputs.join(', ')}.`]),
     '',
     ...removed.map(id => `- removed \`${id}\``),
     ...added.map(id => `- added \`${id}\``),
-    ...changed.flatMap(one => {
-      const lines = commandLines(one.commands)
-      const ticks = '`'.repeat(
-        Math.max(2, ...lines.flatMap(line => [...line.matchAll(/`+/g)].map(found => found[0].length))) + 1,
-      )
+    ...changed.flatMap(change => {
+      const lines = commandLines(change.commands)
+      const ticks = chooseFence(lines.join('\n'))
       return [
-        `- changed \`${one.step}\`: ${one.members.join(', ')}`,
+        `- changed \`${change.step}\`: ${change.members.join(', ')}`,
         ...(lines.length === 0
           ? []
           : ['', `  ${ticks}diff`, ...lines.map(line => `  ${line}`), `  ${ticks}`]),
@@ -51,18 +48,17 @@ export function differenceMarkdown(between: PlanDifference): string {
     .concat('\n')
 }
 
-/** The same as one canonical JSON document. */
-export function differenceJson(between: PlanDifference): string {
-  return `${visibleJson(canonical({ format: 'runbook.plan-diff/1', same: isSame(between), ...between }))}\n`
+export function differenceJson(diff: PlanDifference): string {
+  return `${visibleJson(canonical({ format: 'runbook.plan-diff/1', same: isSame(diff), ...diff }))}\n`
 }
 
 function counts({ added, removed, changed }: PlanDifference): string {
   return `${added.length} added, ${removed.length} removed, ${changed.length} changed`
 }
 
-/** Lines of the commands that differ, with a few around them: of a long script somebody changed one word, and that is what is to be seen. */
+/** Shows only the changed lines with two lines of context, so that a small edit in a long script stands out. */
 function commandLines({ removed, added }: ChangedStep['commands']): readonly string[] {
-  const text = (commands: readonly string[]): string => commands.map(one => `${one}\n`).join('')
+  const text = (commands: readonly string[]): string => commands.map(command => `${command}\n`).join('')
   const { hunks } = structuredPatch('', '', text(removed), text(added), '', '', { context: 2 })
   return hunks.flatMap((hunk, i) => [
     ...(i === 0 ? [] : ['  …']),

@@ -1,10 +1,10 @@
 import type { StatusRow } from '../catalog/product.ts'
 
 export const DAY_MS = 86_400_000
-/** Time enough to get a new certificate signed, or a licence bought. */
+/** Leaves enough time to get a new certificate signed or to buy a licence. */
 const SOON_DAYS = 30
 
-/** A row about something that ends, judged by what time it is: what has ended, or ends soon, is not well. */
+/** Marks a status row as degraded if its certificate or licence has expired or expires soon. */
 export function endsSoon(row: StatusRow, nowMs: number): StatusRow {
   if (row.endsAt === undefined) return row
   const days = daysUntil(row.endsAt, nowMs)
@@ -16,7 +16,7 @@ export function endsSoon(row: StatusRow, nowMs: number): StatusRow {
   }
 }
 
-/** Whole days, below 0 when it is over. @param endsAt RFC 3339, or a day */
+/** Returns whole days, negative for a past date. @param endsAt an RFC 3339 timestamp or a date */
 export function daysUntil(endsAt: string, nowMs: number): number {
   return Math.floor((Date.parse(endsAt) - nowMs) / DAY_MS)
 }

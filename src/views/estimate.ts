@@ -2,28 +2,28 @@ import { areBeside, placesOf } from '../plan/order.ts'
 import { type Paces, takesOf } from '../plan/pace.ts'
 import type { Step, StepId } from '../plan/step.ts'
 
-/** Seconds from the first step to the last one's end. */
+/** Estimated total duration of a list of steps: the median and the 90th percentile. */
 export interface Estimate {
   readonly p50Seconds: number
   readonly p90Seconds: number
 }
 
-/** A step of the critical path: whatever shortens it shortens the whole. */
+/** A step on the critical path, the chain of steps that determines the total duration. */
 export interface OnPath {
   readonly step: Step
   readonly seconds: number
 }
 
-/** When a step runs, and the one that it had to wait for. */
+/** A step with its simulated end time and the step that it waited for. */
 interface Slot extends OnPath {
   readonly end: number
   readonly after?: Slot
 }
 
 /**
- * How long the steps take together: they are put on their hosts and lanes in order, each as soon as what it needs has
- * ended and its host and lane are free. What quorums hold back is not counted, so it is the lower end of the truth.
- * `paces`: how long such steps took earlier; the catalog's own seconds stand for kinds that are not in it.
+ * Simulates the schedule: each step starts when its dependencies have ended and its host and lane are free. Waiting for
+ * quorums is ignored, so the result is a lower bound.
+ * @param paces step durations measured in earlier runs, which override the built-in estimates
  */
 export function estimate(steps: readonly Step[], paces?: Paces): Estimate {
   return {
@@ -32,7 +32,7 @@ export function estimate(steps: readonly Step[], paces?: Paces): Estimate {
   }
 }
 
-/** The critical path by the same reckoning, from the first step to the last, in typical seconds. */
+/** Returns the critical path of the simulated schedule, in order, with median durations. */
 export function criticalPath(steps: readonly Step[], paces?: Paces): readonly OnPath[] {
   const path: OnPath[] = []
   let slot = lastSlot(steps, step => takesOf(step, paces).p50Seconds)
@@ -42,31 +42,35 @@ export function criticalPath(steps: readonly Step[], paces?: Paces): readonly On
   return path
 }
 
-/** The one that ends last; undefined without steps. */
-function lastSlot(steps: readonly Step[], takes: (step: Step) => number): Slot | undefined {
+/** Simulates the schedule and returns the step that ends last, or undefined if there are no steps. */
+function lastSlot(steps: readonly Step[], getSeconds: (step: Step) => number): Slot | undefined {
   const slots = new Map<StepId, Slot>()
-  const newest = new Map<string, Slot>()
+  const lastByPlace = new Map<string, Slot>()
   let last: Slot | undefined
   for (const step of steps) {
     const places = placesOf(step)
-    const before = (place: string): Slot | undefined => {
-      const slot = newest.get(place)
+    const findBlocker = (place: string): Slot | undefined => {
+      const slot = lastByPlace.get(place)
       return slot && areBeside(step, slot.step) ? undefined : slot
     }
-    const after = latest([...step.needs.map(id => slots.get(id)), ...places.map(before)], ({ end }) => end)
-    const seconds = takes(step)
+    const after = latest(
+      [...step.needs.map(id => slots.get(id)), ...places.map(findBlocker)],
+      ({ end }) => end,
+    )
+    const seconds = getSeconds(step)
     const slot = { step, seconds, end: (after?.end ?? 0) + seconds, ...(after && { after }) }
     slots.set(step.id, slot)
-    for (const place of places) if (slot.end >= (newest.get(place)?.end ?? 0)) newest.set(place, slot)
+    for (const place of places)
+      if (slot.end >= (lastByPlace.get(place)?.end ?? 0)) lastByPlace.set(place, slot)
     if (last === undefined || slot.end > last.end) last = slot
   }
   return last
 }
 
-/** The one that ended last; of several the first. */
-export function latest<T>(all: readonly (T | undefined)[], endOf: (one: T) => number): T | undefined {
-  let found: T | undefined
-  for (const one of all)
-    if (one !== undefined && (found === undefined || endOf(one) > endOf(found))) found = one
-  return found
+/** Ignores undefined items. On a tie, returns the first item. */
+export function latest<T>(items: readonly (T | undefined)[], getValue: (item: T) => number): T | undefined {
+  let best: T | undefined
+  for (const item of items)
+    if (item !== undefined && (best === undefined || getValue(item) > getValue(best))) best = item
+  return best
 }

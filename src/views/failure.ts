@@ -3,7 +3,7 @@ import { showCheck } from '../plan/show.ts'
 import type { Failure } from '../run/event.ts'
 import { brief, duration } from './layout.ts'
 
-/** Why a step stopped, on one line. */
+/** Returns a one-line reason why a step failed. */
 export function failureLine(failure: Failure): string {
   switch (failure.why) {
     case 'unreachable':
@@ -29,7 +29,7 @@ export function failureLine(failure: Failure): string {
   }
 }
 
-/** What was run, what was expected and what was seen instead; no line twice. */
+/** Returns the lines shown below the failure reason: a hint, the expected and actual state, or the command. */
 export function failureDetail(failure: Failure): readonly string[] {
   switch (failure.why) {
     case 'unreachable':
@@ -52,7 +52,6 @@ export function failureDetail(failure: Failure): readonly string[] {
   }
 }
 
-/** The last lines of output, at most 15; none when the failure has no output. */
 export function lastLines(failure: Failure): readonly string[] {
   return 'lastLines' in failure ? failure.lastLines.slice(-15) : []
 }

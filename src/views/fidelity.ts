@@ -1,7 +1,7 @@
 import { count } from './layout.ts'
 import type { Fidelity } from '../run/fidelity.ts'
 
-/** `Plan fidelity 41/41`, and what differs where something does. */
+/** Reports how many planned steps ran as planned ('Plan fidelity 41/41'), followed by any deviations. */
 export function fidelityLine({ planned, asPlanned, unplanned, ifNeeded, repeated }: Fidelity): string {
   const parts = [
     ...(planned > asPlanned ? [`${planned - asPlanned} not run`] : []),

@@ -1,16 +1,16 @@
 import { count, cut, duration, type Paint } from './layout.ts'
 
-/** One step as the picture shows it. */
+/** The state of one step in the progress display. */
 export interface Row {
   readonly title: string
   readonly host: string
   readonly section: string
   readonly state: 'waiting' | 'running' | 'done' | 'already' | 'failed'
-  /** When it was begun; undefined while waiting. Milliseconds since 1970. */
+  /** Start time in milliseconds since the epoch. Undefined while the step is waiting. */
   readonly sinceMs?: number
-  /** Newest lines the host printed, the newest last. */
+  /** The latest output lines of the step, oldest first. */
   readonly tail: readonly string[]
-  /** What it waits for, or why it failed. */
+  /** The condition that the step is waiting for, or the reason why it failed. */
   readonly note?: string
 }
 
@@ -33,7 +33,7 @@ export const unicode: Glyphs = {
   empty: '░',
   spin: ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'],
 }
-/** For terminals that cannot be trusted with more than ASCII. */
+/** Fallback for terminals without Unicode support. */
 export const ascii: Glyphs = {
   done: 'v',
   failed: 'X',
@@ -47,31 +47,31 @@ export const ascii: Glyphs = {
 export interface FrameOptions {
   readonly name: string
   readonly columns: number
-  /** Rows of the terminal; the picture takes at least one less, so that nothing ever scrolls. */
+  /** Terminal height. The frame uses at least one row less, to prevent scrolling. */
   readonly rows: number
   readonly nowMs: number
   readonly sinceMs: number
-  /** Estimated seconds to the end; undefined when there is no telling. */
+  /** Estimated seconds remaining, if known. */
   readonly leftSeconds?: number
-  /** A message of ours, under the bar. */
+  /** A notice to show below the progress bar. */
   readonly said?: string
   readonly glyphs: Glyphs
   readonly paint: Paint
 }
 
-/** The picture: a bar, one line a section, and under its section every step that runs or failed, with what its host says. */
+/** Renders a progress bar, one line per section, and the running or failed steps with their latest output. */
 export function frame(rows: readonly Row[], options: FrameOptions): readonly string[] {
   const height = Math.max(3, options.rows - 1)
-  // What a small terminal leaves out, mildest first; the last form always fits.
-  const forms: readonly Form[] = [
+  // Try decreasing levels of detail until the frame fits the terminal.
+  const levels: readonly Form[] = [
     { tail: 3, sections: 'all' },
     { tail: 1, sections: 'all' },
     { tail: 1, sections: 'some' },
     { tail: 0, sections: 'some' },
     { tail: 0, sections: 'none' },
   ]
-  for (const form of forms) {
-    const lines = draw(rows, form, options)
+  for (const level of levels) {
+    const lines = draw(rows, level, options)
     if (lines.length <= height) return lines
   }
   const lines = draw(rows, { tail: 0, sections: 'none' }, options)
@@ -83,7 +83,7 @@ interface Form {
   readonly sections: 'all' | 'some' | 'none'
 }
 
-function draw(rows: readonly Row[], form: Form, options: FrameOptions): readonly string[] {
+function draw(rows: readonly Row[], level: Form, options: FrameOptions): readonly string[] {
   const { glyphs, paint, columns } = options
   const sections = [...new Set(rows.map(row => row.section))].map(name => ({
     name,
@@ -99,44 +99,44 @@ function draw(rows: readonly Row[], form: Form, options: FrameOptions): readonly
     )
   const lines: string[] = [header(rows, options)]
   if (options.said !== undefined) lines.push(paint.yellow(cut(options.said, columns - 1)))
-  if (form.sections !== 'all' && past.length > 0)
+  if (level.sections !== 'all' && past.length > 0)
     lines.push(paint.green(`${glyphs.done} ${count(past.length, 'section')} done`))
   for (const section of sections) {
     const { name, inside } = section
     const isPast = past.includes(section)
     const isFuture = future.includes(section)
-    if ((isPast || isFuture) && form.sections !== 'all') continue
+    if ((isPast || isFuture) && level.sections !== 'all') continue
     const failed = inside.some(row => row.state === 'failed')
-    if (form.sections !== 'none') {
+    if (level.sections !== 'none') {
       const sign = failed ? glyphs.failed : isPast ? glyphs.done : isFuture ? glyphs.waiting : ' '
       const colour = failed ? paint.red : isPast ? paint.green : isFuture ? paint.dim : paint.bold
       lines.push(colour(line(sign, name, inside)))
     }
     for (const row of inside)
-      if (row.state === 'running' || row.state === 'failed') lines.push(...rowLines(row, form, options))
+      if (row.state === 'running' || row.state === 'failed') lines.push(...rowLines(row, level, options))
   }
-  if (form.sections !== 'all' && future.length > 0)
+  if (level.sections !== 'all' && future.length > 0)
     lines.push(paint.dim(`${glyphs.waiting} ${count(future.length, 'section')} to come`))
   return lines
 }
 
 function header(rows: readonly Row[], options: FrameOptions): string {
   const { glyphs, paint, columns } = options
-  const over = rows.filter(ended).length
-  const cells = Math.max(0, Math.min(20, columns - 50))
-  const full = rows.length === 0 ? cells : Math.floor((over / rows.length) * cells)
-  const bar = cells === 0 ? '' : `${glyphs.full.repeat(full)}${glyphs.empty.repeat(cells - full)} `
+  const finished = rows.filter(ended).length
+  const barWidth = Math.max(0, Math.min(20, columns - 50))
+  const filled = rows.length === 0 ? barWidth : Math.floor((finished / rows.length) * barWidth)
+  const bar = barWidth === 0 ? '' : `${glyphs.full.repeat(filled)}${glyphs.empty.repeat(barWidth - filled)} `
   const left =
     options.leftSeconds === undefined ? '' : `, about ${duration(Math.round(options.leftSeconds))} left`
   return paint.bold(
     cut(
-      `${bar}${over}/${rows.length} ${options.name}, ${duration(seconds(options.sinceMs, options.nowMs))}${left}`,
+      `${bar}${finished}/${rows.length} ${options.name}, ${duration(seconds(options.sinceMs, options.nowMs))}${left}`,
       columns - 1,
     ),
   )
 }
 
-function rowLines(row: Row, form: Form, options: FrameOptions): readonly string[] {
+function rowLines(row: Row, level: Form, options: FrameOptions): readonly string[] {
   const { glyphs, paint, columns, nowMs } = options
   const spin = glyphs.spin[Math.floor(nowMs / 100) % glyphs.spin.length] ?? ''
   const failed = row.state === 'failed'
@@ -145,9 +145,9 @@ function rowLines(row: Row, form: Form, options: FrameOptions): readonly string[
   const head = `  ${failed ? glyphs.failed : spin} ${cut(row.title, Math.max(10, columns - 5 - end.length))}${end}`
   const below = row.note === undefined ? row.tail : [...row.tail, row.note]
   const tail =
-    form.tail === 0
+    level.tail === 0
       ? []
-      : below.slice(-form.tail).map(text => paint.dim(cut(`    ${glyphs.bar} ${text}`, columns - 1)))
+      : below.slice(-level.tail).map(text => paint.dim(cut(`    ${glyphs.bar} ${text}`, columns - 1)))
   return [(failed ? paint.red : paint.cyan)(cut(head, columns - 1)), ...tail]
 }
 
@@ -155,7 +155,7 @@ function ended(row: Row): boolean {
   return row.state === 'done' || row.state === 'already'
 }
 
-/** Whole seconds, so that the picture does not flicker. */
+/** Rounds down to whole seconds to keep the display from flickering. */
 function seconds(fromMs: number, toMs: number): number {
   return Math.max(0, Math.floor((toMs - fromMs) / 1000))
 }

@@ -1,18 +1,18 @@
 import { visible, visibleJson } from '../plan/visible.ts'
 
-/** The colours that `Paint` gives. */
+/** Matches the colour escape sequences that `Paint` produces. */
 const colour = /(\u001B\[(?:1|2|22|3[1-6]|39)m)/
 
 /**
- * The last look at a text before it leaves for a terminal or a log: only our own colours may steer it. Views have spelt everything out before,
- * so that widths are right; this is for what one of them forgot.
+ * Escapes all control characters except runbook's own colour codes before text reaches a terminal or log. Views escape
+ * their text earlier, to get widths right, so this is only a safety net.
  */
 export function harmless(text: string): string {
-  // JSON has a way of its own to spell it out, and would be broken by the other one.
-  const spell = /^\s*[{[]/.test(text) ? visibleJson : visible
-  if (!text.includes('\u001B')) return spell(text)
+  // JSON needs its own escape syntax to remain valid.
+  const escapeInvisible = /^\s*[{[]/.test(text) ? visibleJson : visible
+  if (!text.includes('\u001B')) return escapeInvisible(text)
   return text
     .split(colour)
-    .map((part, i) => (i % 2 === 1 ? part : spell(part)))
+    .map((part, i) => (i % 2 === 1 ? part : escapeInvisible(part)))
     .join('')
 }

@@ -8,14 +8,15 @@ import { numbersOf, titleOfAll } from './alike.ts'
 import { alikeRisks } from './alikeRisks.ts'
 import * as overview from './overview.ts'
 import { cell, share, spareWords } from './marginWords.ts'
+import { escapeMarkup, renderHtmlTable } from './markup.ts'
 import { owedLines } from './owed.ts'
 import { seenReport } from './seen.ts'
 import { counts, type PlanReport } from './text.ts'
 import { nameOf, unknownsOf, whenKnown } from './unknowns.ts'
 
-/** The plan as one page that needs nothing beside itself: no script, no font, no address. Light and dark by the reader's setting. */
-export function planHtml(given: PlanReport, playbook: string): string {
-  const report = seenReport(given)
+/** Renders the plan as a self-contained HTML page without scripts or external resources, in light and dark mode. */
+export function planHtml(rawReport: PlanReport, playbook: string): string {
+  const report = seenReport(rawReport)
   const { run, depend, hold } = counts(report.outlooks)
   const { create, update, delete: remove } = overview.actions(report)
   const { p50Seconds, p90Seconds } = overview.estimateOf(report)
@@ -73,16 +74,16 @@ function owed(report: PlanReport): string {
     .join('\n')
 }
 
-function findings({ findings: found }: PlanReport): string {
-  if (found.length === 0) return ''
+function findings({ findings: placedFindings }: PlanReport): string {
+  if (placedFindings.length === 0) return ''
   return section(
-    `Findings (${found.length})`,
-    tableOf(
+    `Findings (${placedFindings.length})`,
+    renderHtmlTable(
       ['code', 'what', 'where', 'help'],
-      found.map(({ finding, place }) => [
+      placedFindings.map(({ finding, place }) => [
         `<span class="${finding.severity}">${finding.severity} ${escape(finding.code)}</span>`,
         escape(finding.message),
-        escape([finding.host, place].filter(one => one !== undefined).join(', ')),
+        escape([finding.host, place].filter(part => part !== undefined).join(', ')),
         escape(finding.help ?? ''),
       ]),
     ),
@@ -94,7 +95,7 @@ function risks(report: PlanReport): string {
   if (rows.length === 0) return ''
   return section(
     `Risks (${overview.riskRows(report).length})`,
-    tableOf(
+    renderHtmlTable(
       ['step', 'why', 'guard'],
       rows.map(({ steps, severity, why, guard }) => [
         linkAll(report, steps),
@@ -106,7 +107,7 @@ function risks(report: PlanReport): string {
   )
 }
 
-/** A link to a step; to the first of many that are alike, with the hosts of all. */
+/** Links to the first step of a group. For several steps, appends their number range and shared title. */
 function linkAll(report: PlanReport, steps: readonly Step[]): string {
   const [first] = steps
   if (first === undefined) return ''
@@ -123,7 +124,7 @@ function timeline(report: PlanReport): string {
   if (rows.length === 0) return ''
   return section(
     'Quorum timeline',
-    `${tableOf(
+    `${renderHtmlTable(
       ['after step', ...names.map(escape)],
       rows.map(row => [
         escape(row.label),
@@ -142,7 +143,7 @@ function timeline(report: PlanReport): string {
 
 const box = { width: 190, height: 58, gap: 14, head: 26 }
 
-/** Sites as columns, or one for each first role where no site is named; hosts as boxes, filled where something will run. */
+/** Draws one column per site, or per first role if there are no sites. Hosts with pending steps are highlighted. */
 function topology(report: PlanReport): string {
   const hosts = Object.values(report.plan.hosts)
   const columns = new Map<string, Host[]>()
@@ -157,7 +158,7 @@ function topology(report: PlanReport): string {
     if (column === undefined) columns.set(name, [host])
     else column.push(host)
   }
-  const moving = overview.stepsByHost(report)
+  const pendingByHost = overview.stepsByHost(report)
   const tallest = Math.max(0, ...[...columns.values()].map(column => column.length))
   const width = columns.size * (box.width + 3 * box.gap)
   const height = box.head + tallest * (box.height + box.gap) + box.gap
@@ -166,21 +167,21 @@ function topology(report: PlanReport): string {
     const zone = `<rect class="zone" x="${left}" y="1" width="${box.width + 2 * box.gap}" height="${height - 2}" rx="6"/><text x="${left + box.gap}" y="18">${escape(name)}</text>`
     const boxes = column.map((host, j) => {
       const [x, y] = [left + box.gap, box.head + j * (box.height + box.gap)]
-      const steps = moving.get(host.name)?.length ?? 0
+      const steps = pendingByHost.get(host.name)?.length ?? 0
       return `<rect${steps > 0 ? ' class="moves"' : ''} x="${x}" y="${y}" width="${box.width}" height="${box.height}" rx="4"/><text x="${x + 8}" y="${y + 18}">${escape(short(host.name, 24))}</text><text class="small" x="${x + 8}" y="${y + 34}">${escape(short(`${host.address} ${host.roles.join(', ')}`, 29))}</text><text class="small" x="${x + 8}" y="${y + 50}">${steps === 0 ? 'stays as it is' : count(steps, 'step')}</text>`
     })
     return zone + boxes.join('')
   })
   return section(
     'Hosts',
-    `<div class="scroll"><svg role="img" aria-label="${escape(`${count(hosts.length, 'host')}, ${moving.size} of them changed`)}" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" xmlns="http://www.w3.org/2000/svg">${drawn.join('')}</svg></div>`,
+    `<div class="scroll"><svg role="img" aria-label="${escape(`${count(hosts.length, 'host')}, ${pendingByHost.size} of them changed`)}" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" xmlns="http://www.w3.org/2000/svg">${drawn.join('')}</svg></div>`,
   )
 }
 
 function byHost(report: PlanReport): string {
-  const moving = overview.stepsByHost(report)
-  if (moving.size === 0) return ''
-  const blocks = [...moving].map(
+  const pendingByHost = overview.stepsByHost(report)
+  if (pendingByHost.size === 0) return ''
+  const blocks = [...pendingByHost].map(
     ([host, steps]) =>
       `<details><summary>${escape(host)} (${escape(report.plan.hosts[host]?.address ?? '')}): ${count(steps.length, 'step')}</summary>${steps.map(step => stepHtml(report, step)).join('')}</details>`,
   )
@@ -203,13 +204,13 @@ ${step.run.map(op => `<pre>${escape(showOp(op))}</pre>`).join('')}${files
 }
 
 function inOrder(report: PlanReport): string {
-  const moving = overview.movingSteps(report)
-  if (moving.length === 0) return ''
+  const pending = overview.movingSteps(report)
+  if (pending.length === 0) return ''
   return section(
     'In order',
-    tableOf(
+    renderHtmlTable(
       ['step', 'host', 'about', 'risk'],
-      moving.map(step => [
+      pending.map(step => [
         `${link(step, overview.numberOf(report, step))} ${escape(step.title)}${only(overview.condition(report, step))}`,
         escape(step.host),
         roughly(takesOf(step, report.paces).p50Seconds),
@@ -221,29 +222,21 @@ function inOrder(report: PlanReport): string {
 }
 
 function later(report: PlanReport): string {
-  const found = unknownsOf(report)
-  if (found.length === 0) return ''
-  const rows = found.map(one => [
-    `<code>${escape(nameOf(one))}</code>`,
-    `${escape(whenKnown(report, one))} <code>${escape(one.step)}</code>`,
+  const unknowns = unknownsOf(report)
+  if (unknowns.length === 0) return ''
+  const rows = unknowns.map(unknown => [
+    `<code>${escape(nameOf(unknown))}</code>`,
+    `${escape(whenKnown(report, unknown))} <code>${escape(unknown.step)}</code>`,
   ])
-  return section(`Known only later (${found.length})`, tableOf(['value', 'known'], rows))
+  return section(`Known only later (${unknowns.length})`, renderHtmlTable(['value', 'known'], rows))
 }
 
-/** When a step is needed at all, where that is not sure. */
 function only(condition: string): string {
   return condition === '' ? '' : `, <strong>${escape(condition)}</strong>`
 }
 
 function section(title: string, body: string): string {
   return `<section><h2>${escape(title)}</h2>${body}</section>`
-}
-
-/** Cells are HTML already. */
-function tableOf(head: readonly string[], rows: readonly (readonly string[])[], kind = ''): string {
-  const cells = (row: readonly string[], tag: string): string =>
-    `<tr>${row.map(one => `<${tag}>${one}</${tag}>`).join('')}</tr>`
-  return `<div class="scroll"><table${kind === '' ? '' : ` class="${kind}"`}><thead>${cells(head, 'th')}</thead><tbody>${rows.map(row => cells(row, 'td')).join('\n')}</tbody></table></div>`
 }
 
 function link(step: Step, number: number): string {
@@ -259,15 +252,10 @@ function diffLine(line: string): string {
   return line.startsWith('-') ? `<del>${escape(line)}</del>` : escape(line)
 }
 
-function short(text: string, most: number): string {
-  return text.length <= most ? text : `${text.slice(0, most - 1)}…`
+function short(text: string, maxLength: number): string {
+  return text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`
 }
 
 function escape(text: string): string {
-  return text
-    .replaceAll('&', '&amp;')
-    .replaceAll('<', '&lt;')
-    .replaceAll('>', '&gt;')
-    .replaceAll('"', '&quot;')
-    .replaceAll("'", '&#39;')
+  return escapeMarkup(text).replaceAll("'", '&#39;')
 }

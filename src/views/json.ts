@@ -7,8 +7,8 @@ import { counts, type PlanReport } from './text.ts'
 import { unknownsOf } from './unknowns.ts'
 
 /**
- * Everything `planText` says, as one canonical JSON document and a newline. The same input gives the same bytes.
- * New members may be added under the same format name; none is renamed or taken away.
+ * Renders the plan report as canonical JSON, so equal input gives identical bytes. Within one format version, fields
+ * may be added but never renamed or removed.
  */
 export function planDocument(report: PlanReport): string {
   const unknown = unknownsOf(report)

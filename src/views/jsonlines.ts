@@ -3,15 +3,15 @@ import { visibleJson } from '../plan/visible.ts'
 import type { Event } from '../run/event.ts'
 import type { View } from './view.ts'
 
-/** Every event as one line of JSON. The first line of a run names the format. Messages go to `say`. */
-export function jsonLines(write: (text: string) => void, say: (text: string) => void): View {
+/** Writes each event as one line of JSON; `run-started` also carries the format name. Notices go to `writeNotice`. */
+export function jsonLines(write: (text: string) => void, writeNotice: (text: string) => void): View {
   return {
     show: (event: Event) =>
       write(
         `${visibleJson(canonical(event.kind === 'run-started' ? { format: 'runbook.events/1', ...event } : event))}\n`,
       ),
     tick: () => {},
-    say: text => say(`${text}\n`),
+    say: text => writeNotice(`${text}\n`),
     drop: () => {},
     take: () => {},
     end: () => Promise.resolve(),

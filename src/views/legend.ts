@@ -1,14 +1,16 @@
 import type { Outlook } from '../plan/preview.ts'
 import { wrap } from './layout.ts'
 
-/** What `?` before a step means, for those steps that there are. */
+/** Explains the `?` marker in a plan, listing only the meanings that occur in this plan. */
 export function legend(outlooks: readonly Outlook[], width: number): readonly string[] {
-  const may = outlooks.filter(({ will }) => will === 'depend')
-  const ifNeeded = may.filter(({ after }) => after !== undefined).length
-  const ifDue = may.filter(({ because }) => because !== undefined).length
-  const ifChanged = may.filter(one => one.changedBy !== undefined && one.because === undefined).length
+  const uncertain = outlooks.filter(({ will }) => will === 'depend')
+  const ifNeeded = uncertain.filter(({ after }) => after !== undefined).length
+  const ifDue = uncertain.filter(({ because }) => because !== undefined).length
+  const ifChanged = uncertain.filter(
+    outlook => outlook.changedBy !== undefined && outlook.because === undefined,
+  ).length
   const lines = [
-    ...(may.length > ifNeeded + ifChanged + ifDue
+    ...(uncertain.length > ifNeeded + ifChanged + ifDue
       ? ['may run: what it would change could not be seen; it is asked again just before.']
       : []),
     ...(ifChanged > 0

@@ -7,7 +7,7 @@ import { seenPlan } from './seen.ts'
 import type { View } from './view.ts'
 import { type Subjects, waitingWords } from './waiting.ts'
 
-/** A step that says nothing for so long gets a line: CI systems end jobs that are silent. */
+/** A step that is silent for this long gets a heartbeat line, because CI systems kill silent jobs. */
 const HEARTBEAT_MS = 30_000
 
 const doneWords: { readonly [how in How]: string } = {
@@ -16,9 +16,9 @@ const doneWords: { readonly [how in How]: string } = {
   assumed: 'taken as done',
 }
 
-/** For CI: one line an event, nothing is drawn over, no colour. Times are UTC. */
-export function lines(given: Plan, write: (text: string) => void, subjects: Subjects = new Map()): View {
-  const plan = seenPlan(given)
+/** Logs one plain line per event, for CI: no colours and no redrawing. Times are UTC. */
+export function lines(rawPlan: Plan, write: (text: string) => void, subjects: Subjects = new Map()): View {
+  const plan = seenPlan(rawPlan)
   const steps = new Map(plan.steps.map((step, i) => [step.id, { step, position: i + 1 }]))
   const hostWidth = Math.min(24, Math.max(4, ...plan.steps.map(step => step.host.length)))
   const digits = String(plan.steps.length).length
@@ -29,21 +29,21 @@ export function lines(given: Plan, write: (text: string) => void, subjects: Subj
 
   const line = (at: string, host: string, text: string): void =>
     write(`${at.slice(11, 19)} ${host.padEnd(hostWidth)} ${text}\n`)
-  const say = (event: Event, id: StepId, text: (position: string, title: string) => string): void => {
-    const known = steps.get(id)
-    const position = `[${String(known?.position ?? 0).padStart(digits)}/${plan.steps.length}]`
+  const logStep = (event: Event, id: StepId, text: (position: string, title: string) => string): void => {
+    const entry = steps.get(id)
+    const position = `[${String(entry?.position ?? 0).padStart(digits)}/${plan.steps.length}]`
     line(
       event.at,
-      'host' in event ? event.host : (known?.step.host ?? ''),
-      text(position, known?.step.title ?? id),
+      'host' in event ? event.host : (entry?.step.host ?? ''),
+      text(position, entry?.step.title ?? id),
     )
-    const own = running.get(id)
-    if (own) own.lastMs = Date.parse(event.at)
+    const active = running.get(id)
+    if (active) active.lastMs = Date.parse(event.at)
   }
   const took = (event: Event, id: StepId): string => {
-    const own = running.get(id)
+    const active = running.get(id)
     running.delete(id)
-    return own === undefined ? '' : ` (${duration((Date.parse(event.at) - own.sinceMs) / 1000)})`
+    return active === undefined ? '' : ` (${duration((Date.parse(event.at) - active.sinceMs) / 1000)})`
   }
 
   return {
@@ -65,7 +65,7 @@ export function lines(given: Plan, write: (text: string) => void, subjects: Subj
           const step = steps.get(event.step)?.step
           const now = Date.parse(event.at)
           if (step) running.set(event.step, { step, sinceMs: now, lastMs: now })
-          return say(
+          return logStep(
             event,
             event.step,
             (position, title) =>
@@ -73,32 +73,34 @@ export function lines(given: Plan, write: (text: string) => void, subjects: Subj
           )
         }
         case 'op-started':
-          return say(event, event.step, () => `$ ${brief(event.shown)}`)
+          return logStep(event, event.step, () => `$ ${brief(event.shown)}`)
         case 'output':
-          return say(event, event.step, () => `| ${event.line}`)
+          return logStep(event, event.step, () => `| ${event.line}`)
         case 'op-ended':
-          return event.code === 0 ? undefined : say(event, event.step, () => `exit code ${event.code}`)
+          return event.code === 0 ? undefined : logStep(event, event.step, () => `exit code ${event.code}`)
         case 'waiting': {
-          const own = running.get(event.step)
-          if (own === undefined) return
-          const before = own.awaited
-          own.awaited = factKey(event.for)
-          own.waitsFor = waitingWords(event.for, event.seen, subjects)
-          // What is seen of it changes often: the next sign of life tells.
-          return before === own.awaited ? undefined : say(event, event.step, () => own.waitsFor ?? '')
+          const active = running.get(event.step)
+          if (active === undefined) return
+          const before = active.awaited
+          active.awaited = factKey(event.for)
+          active.waitsFor = waitingWords(event.for, event.seen, subjects)
+          // Log only when the awaited fact changes. Changes in its value are frequent and appear in the next heartbeat.
+          return before === active.awaited
+            ? undefined
+            : logStep(event, event.step, () => active.waitsFor ?? '')
         }
         case 'answered':
-          return say(event, event.step, () => `answered by ${event.by}`)
+          return logStep(event, event.step, () => `answered by ${event.by}`)
         case 'assumed':
-          return say(event, event.step, () => `${event.by} says: ${event.done ? 'done' : 'not done'}`)
+          return logStep(event, event.step, () => `${event.by} says: ${event.done ? 'done' : 'not done'}`)
         case 'step-done':
-          return say(
+          return logStep(
             event,
             event.step,
             (position, title) => `${position} ${doneWords[event.how]}: ${title}${took(event, event.step)}`,
           )
         case 'step-failed':
-          return say(
+          return logStep(
             event,
             event.step,
             (position, title) =>
@@ -107,19 +109,19 @@ export function lines(given: Plan, write: (text: string) => void, subjects: Subj
         case 'run-ended':
           return line(event.at, '', `run ended: ${event.outcome}`)
         default:
-          // What a drill says around its runs has lines of its own.
+          // Drill events are logged separately.
           return
       }
     },
     tick(nowMs): void {
-      for (const own of running.values()) {
-        if (nowMs - own.lastMs < HEARTBEAT_MS) continue
-        own.lastMs = nowMs
-        const what = own.waitsFor === undefined ? '' : `, ${own.waitsFor}`
+      for (const active of running.values()) {
+        if (nowMs - active.lastMs < HEARTBEAT_MS) continue
+        active.lastMs = nowMs
+        const waiting = active.waitsFor === undefined ? '' : `, ${active.waitsFor}`
         line(
           new Date(nowMs).toISOString(),
-          own.step.host,
-          `still at it: ${own.step.title} (${duration((nowMs - own.sinceMs) / 1000)}${what})`,
+          active.step.host,
+          `still at it: ${active.step.title} (${duration((nowMs - active.sinceMs) / 1000)}${waiting})`,
         )
       }
     },

@@ -1,8 +1,7 @@
 import type { Margin } from '../plan/quorum.ts'
 import { isClean } from '../plan/rehearsed.ts'
-import type { Step, StepId } from '../plan/step.ts'
+import type { Plan, Step, StepId } from '../plan/step.ts'
 import { difference, isSame } from '../plan/difference.ts'
-import type { Plan } from '../plan/step.ts'
 import { count, roughly } from './layout.ts'
 import { hosts, wholeList } from './markdownHosts.ts'
 import { details, text } from './markdownText.ts'
@@ -10,32 +9,36 @@ import { numbersOf, titleOfAll } from './alike.ts'
 import { alikeRisks } from './alikeRisks.ts'
 import * as overview from './overview.ts'
 import { cell, share, spareWords } from './marginWords.ts'
+import { renderMarkdownTable } from './markup.ts'
 import { owedLines } from './owed.ts'
 import { seenReport } from './seen.ts'
 import { counts, type PlanReport } from './text.ts'
 import { nameOf, unknownsOf, whenKnown } from './unknowns.ts'
 
-/** 0: all. 1: unchanged hosts as a count. 2: file diffs as `+12 -3`. 3: commands as counts. 4: head, risks, quorums. */
+/**
+ * How much the Markdown plan is shortened. 0: complete. 1: unchanged hosts are only counted. 2: so are file diffs. 3:
+ * so are commands. 4: only the header, risks and quorums remain.
+ */
 export type Degree = 0 | 1 | 2 | 3 | 4
 export const degrees: readonly Degree[] = [0, 1, 2, 3, 4]
 
 export interface MarkdownOptions {
   readonly degree: Degree
-  /** The playbook as it was named. */
+  /** Path of the playbook as given by the user. */
   readonly playbook: string
-  /** The saved plan's name, for the command that applies it. */
+  /** File name of the saved plan, shown in the suggested `apply` command. */
   readonly saved?: string
-  /** The commit that it was made of: a comment stays when a later push has no plan. */
+  /** Commit that the plan was made from. Shown because the comment remains if a later push produces no plan. */
   readonly commit?: string
-  /** The plan of the previous push. */
+  /** Plan of the previous push, to compare against. */
   readonly previous?: Plan
-  /** Steps that the base branch's plan has too: they are not this change's doing. */
+  /** Steps that the base branch's plan also contains, and that this change therefore did not cause. */
   readonly drift?: readonly StepId[]
-  /** How old what was seen is, in words; it needs a clock, so the caller says it. */
+  /** Age of the host data, already formatted by the caller so that rendering needs no clock. */
   readonly age?: string
-  /** Where all of it can be read. */
+  /** URL of the complete plan. */
   readonly link?: string
-  /** At most so many rows in a table and names in a list; the worst come first, and how many more there are is said. */
+  /** Maximum number of entries per table or list. The rest are only counted. */
   readonly rows?: number
 }
 
@@ -47,9 +50,9 @@ const degreeWords = [
   'only the head, risks and quorums are shown',
 ]
 
-/** The plan for a comment or a job summary. Pure; the same input gives the same bytes. Nothing is ever cut in the middle. */
-export function planMarkdown(given: PlanReport, options: MarkdownOptions): string {
-  const report = seenReport(given)
+/** Renders the plan for a pull request comment or a CI job summary. Equal input gives identical output. */
+export function planMarkdown(rawReport: PlanReport, options: MarkdownOptions): string {
+  const report = seenReport(rawReport)
   const { degree } = options
   return [
     ...head(report, options),
@@ -75,8 +78,8 @@ export function planMarkdown(given: PlanReport, options: MarkdownOptions): strin
 }
 
 /**
- * The first form, from the most complete, that is no longer than `budget`. The last one is given in any case.
- * @param sizeOf what the budget counts; characters unless given
+ * Returns the most detailed rendering that fits the budget, or the shortest rendering if none fits.
+ * @param sizeOf measures the text; defaults to the number of characters
  */
 export function fitted(
   report: PlanReport,
@@ -96,7 +99,6 @@ export function fitted(
   return text
 }
 
-/** The colour of the worst thing in a plan. */
 export function mark(report: PlanReport): string {
   const { run, depend } = counts(report.outlooks)
   if (report.findings.some(({ finding }) => finding.severity === 'error')) return '🔴'
@@ -120,7 +122,7 @@ function head(report: PlanReport, { playbook, saved, age, commit }: MarkdownOpti
   const { create, update, delete: remove } = overview.actions(report)
   const { p50Seconds, p90Seconds } = overview.estimateOf(report)
   const lowest = overview.lowestMargin(report)
-  const final = overview.pointsOfNoReturn(report)
+  const irreversible = overview.pointsOfNoReturn(report)
   const opaque = overview.opaqueCount(report)
   return [
     `### ${mark(report)} runbook plan · ${text(name)} · ${text(report.plan.name)} · ${create} add, ${update} change, ${remove} remove`,
@@ -131,9 +133,9 @@ function head(report: PlanReport, { playbook, saved, age, commit }: MarkdownOpti
       lowest === undefined
         ? 'no quorum is brought nearer to loss'
         : `lowest margin **${text(lowest.name)} ${share(lowest.margin)}, ${spareWords(lowest.margin)}**`,
-      final.length === 0
+      irreversible.length === 0
         ? 'no point of no return'
-        : `${count(final.length, 'point')} of no return (first: step ${overview.numberOf(report, final[0] as Step)})`,
+        : `${count(irreversible.length, 'point')} of no return (first: step ${overview.numberOf(report, irreversible[0] as Step)})`,
       `${opaque} opaque`,
       text(level),
     ].join(' · '),
@@ -141,36 +143,36 @@ function head(report: PlanReport, { playbook, saved, age, commit }: MarkdownOpti
   ]
 }
 
-/** What a rehearsal found, where it found anything; that it found nothing stands in the head. */
-function rehearsal({ rehearsed }: PlanReport, { rows: most = 20 }: MarkdownOptions): readonly string[] {
+/** Returns no lines for a clean rehearsal, because the header already reports that. */
+function rehearsal({ rehearsed }: PlanReport, { rows: maxRows = 20 }: MarkdownOptions): readonly string[] {
   if (rehearsed === undefined || isClean(rehearsed)) return []
-  const found = [...rehearsed.stuck, ...rehearsed.diverged, ...rehearsed.wrong]
+  const problems = [...rehearsed.stuck, ...rehearsed.diverged, ...rehearsed.wrong]
   return [
     '',
-    `#### 🔴 Did not pass its rehearsal (${found.length})`,
-    ...found.slice(0, most).map(line => `- ${text(line)}`),
-    ...more(found.length - most),
+    `#### 🔴 Did not pass its rehearsal (${problems.length})`,
+    ...problems.slice(0, maxRows).map(line => `- ${text(line)}`),
+    ...more(problems.length - maxRows),
   ]
 }
 
 const signs = { error: '🔴', warning: '🟠', note: '🟡' } as const
 
-function findings(report: PlanReport, { rows: most = Infinity }: MarkdownOptions): readonly string[] {
+function findings(report: PlanReport, { rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {
   if (report.findings.length === 0) return []
   return [
     '',
     `#### Findings (${report.findings.length})`,
     '| | code | what | where | help |',
     '|---|---|---|---|---|',
-    ...worst(report.findings, most).map(
+    ...worst(report.findings, maxRows).map(
       ({ finding, place }) =>
-        `| ${signs[finding.severity]} | ${finding.code} | ${text(finding.message)} | ${text([finding.host, place].filter(one => one !== undefined).join(', '))} | ${text(finding.help ?? '')} |`,
+        `| ${signs[finding.severity]} | ${finding.code} | ${text(finding.message)} | ${text([finding.host, place].filter(part => part !== undefined).join(', '))} | ${text(finding.help ?? '')} |`,
     ),
-    ...more(report.findings.length - most),
+    ...more(report.findings.length - maxRows),
   ]
 }
 
-function risks(report: PlanReport, { rows: most = Infinity }: MarkdownOptions): readonly string[] {
+function risks(report: PlanReport, { rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {
   const rows = alikeRisks(report)
   if (rows.length === 0) return []
   return [
@@ -178,45 +180,46 @@ function risks(report: PlanReport, { rows: most = Infinity }: MarkdownOptions): 
     `#### Risks (${overview.riskRows(report).length})`,
     '| | step | why | guard |',
     '|---|---|---|---|',
-    ...rows.slice(0, most).map(({ severity, steps, why, guard }) => {
+    ...rows.slice(0, maxRows).map(({ severity, steps, why, guard }) => {
       const [only] = steps
       const name = steps.length === 1 && only ? `\`${only.id}\`` : text(titleOfAll(steps))
       return `| ${signs[severity]} | ${numbersOf(report, steps)} ${name} | ${text(why)} | ${text(guard)} |`
     }),
-    ...more(rows.slice(most).flatMap(({ steps }) => steps).length),
+    ...more(rows.slice(maxRows).flatMap(({ steps }) => steps).length),
   ]
 }
 
-function timeline(report: PlanReport, { rows: most = Infinity }: MarkdownOptions): readonly string[] {
+function timeline(report: PlanReport, { rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {
   const rows = overview.timelineRows(report)
   const names = report.plan.quorums.map(quorum => quorum.name)
   if (rows.length === 0) return []
   return [
     '',
     '#### Quorum timeline',
-    `| after step | ${names.map(text).join(' | ')} |`,
-    `|---|${names.map(() => '---|').join('')}`,
-    ...rows
-      .slice(0, most)
-      .map(
-        row =>
-          `| ${row.label === 'now' ? 'now' : `\`${row.label}\``} | ${names.map(name => bold(row.after[name], cell(row.low[name], row.after[name]))).join(' | ')} |`,
-      ),
-    ...more(rows.length - most),
+    ...renderMarkdownTable(
+      ['after step', ...names.map(text)],
+      rows
+        .slice(0, maxRows)
+        .map(row => [
+          row.label === 'now' ? 'now' : `\`${row.label}\``,
+          ...names.map(name => bold(row.after[name], cell(row.low[name], row.after[name]))),
+        ]),
+    ),
+    ...more(rows.length - maxRows),
     '',
     'Members up / members (how many more can be lost; "low": while the step runs).',
   ]
 }
 
-/** Errors before warnings before notes, only where not all are shown. */
-function worst(findings: PlanReport['findings'], most: number): PlanReport['findings'] {
-  if (findings.length <= most) return findings
+/** Keeps the original order if all findings fit. Otherwise prefers errors, then warnings. */
+function worst(findings: PlanReport['findings'], maxRows: number): PlanReport['findings'] {
+  if (findings.length <= maxRows) return findings
   const rank = { error: 0, warning: 1, note: 2 }
-  return [...findings].sort((a, b) => rank[a.finding.severity] - rank[b.finding.severity]).slice(0, most)
+  return [...findings].sort((a, b) => rank[a.finding.severity] - rank[b.finding.severity]).slice(0, maxRows)
 }
 
-function more(left: number): readonly string[] {
-  return left > 0 ? ['', `... and ${left} more.`] : []
+function more(omitted: number): readonly string[] {
+  return omitted > 0 ? ['', `... and ${omitted} more.`] : []
 }
 
 function bold(margin: Margin | undefined, shown: string): string {
@@ -225,52 +228,54 @@ function bold(margin: Margin | undefined, shown: string): string {
 
 function sinceLast(
   report: PlanReport,
-  { previous, rows: most = Infinity }: MarkdownOptions,
+  { previous, rows: maxRows = Infinity }: MarkdownOptions,
 ): readonly string[] {
   if (previous === undefined) return []
-  const between = difference(previous, report.plan)
-  const title = `#### Changed since last push (plan \`${between.from.slice(0, 12)}\`)`
-  if (isSame(between)) return ['', title, 'Nothing: it is the same plan.']
+  const diff = difference(previous, report.plan)
+  const title = `#### Changed since last push (plan \`${diff.from.slice(0, 12)}\`)`
+  if (isSame(diff)) return ['', title, 'Nothing: it is the same plan.']
   const line = (sign: string, ids: readonly string[], word: string): string =>
     ids.length === 0
       ? `${sign} nothing ${word}`
       : `${sign} ${ids
-          .slice(0, most)
+          .slice(0, maxRows)
           .map(id => `\`${id}\``)
-          .join(', ')}${ids.length > most ? ` and ${ids.length - most} more` : ''} ${word}`
+          .join(', ')}${ids.length > maxRows ? ` and ${ids.length - maxRows} more` : ''} ${word}`
   return [
     '',
     title,
     [
-      line('+', between.added, 'added'),
+      line('+', diff.added, 'added'),
       line(
         '~',
-        between.changed.map(one => one.step),
+        diff.changed.map(change => change.step),
         'changed',
       ),
-      line('–', between.removed, 'removed'),
+      line('–', diff.removed, 'removed'),
     ].join(' · '),
-    ...(between.inputs.length === 0 ? [] : [`Beside the steps: ${between.inputs.join(', ')}.`]),
+    ...(diff.inputs.length === 0 ? [] : [`Beside the steps: ${diff.inputs.join(', ')}.`]),
   ]
 }
 
-/** What nobody can know yet, folded. */
-function later(report: PlanReport, { rows: most = Infinity }: MarkdownOptions): readonly string[] {
-  const found = unknownsOf(report)
-  if (found.length === 0) return []
-  return details(`Known only later (${found.length})`, [
-    ...found.slice(0, most).map(one => `- \`${nameOf(one)}\` ${whenKnown(report, one)}, \`${one.step}\``),
-    ...more(found.length - most),
+/** Lists the values that are only known at run time, in a collapsed block. */
+function later(report: PlanReport, { rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {
+  const unknowns = unknownsOf(report)
+  if (unknowns.length === 0) return []
+  return details(`Known only later (${unknowns.length})`, [
+    ...unknowns
+      .slice(0, maxRows)
+      .map(unknown => `- \`${nameOf(unknown)}\` ${whenKnown(report, unknown)}, \`${unknown.step}\``),
+    ...more(unknowns.length - maxRows),
   ])
 }
 
-function driftLines({ drift, rows: most = Infinity }: MarkdownOptions): readonly string[] {
+function driftLines({ drift, rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {
   if (drift === undefined || drift.length === 0) return []
   return [
     '',
     ...details(`Drift not caused by this change (${drift.length})`, [
-      ...drift.slice(0, most).map(id => `- \`${id}\``),
-      ...more(drift.length - most),
+      ...drift.slice(0, maxRows).map(id => `- \`${id}\``),
+      ...more(drift.length - maxRows),
     ]),
   ]
 }

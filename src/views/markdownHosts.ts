@@ -10,15 +10,15 @@ import * as overview from './overview.ts'
 import { laterTurns } from './turns.ts'
 import type { PlanReport } from './text.ts'
 
-/** Each host's steps, folded, with commands and file diffs as far as the degree has them. */
+/** Renders a collapsible block of steps per host. `degree` controls whether commands and diffs are included. */
 export function hosts(report: PlanReport, degree: Degree): readonly string[] {
-  const moving = overview.stepsByHost(report)
-  const idle = Object.keys(report.plan.hosts).filter(host => !moving.has(host))
+  const pendingByHost = overview.stepsByHost(report)
+  const idle = Object.keys(report.plan.hosts).filter(host => !pendingByHost.has(host))
   return [
     '',
-    ...gathered([...moving], ([, steps]) => steps.map(step => wordsOf(report, step)).join('\n')).flatMap(
-      group => hostBlock(report, group, degree),
-    ),
+    ...gathered([...pendingByHost], ([, steps]) =>
+      steps.map(step => wordsOf(report, step)).join('\n'),
+    ).flatMap(group => hostBlock(report, group, degree)),
     ...(idle.length === 0
       ? []
       : degree >= 1
@@ -27,24 +27,24 @@ export function hosts(report: PlanReport, degree: Degree): readonly string[] {
   ]
 }
 
-/** @param group a host with its steps, or many that have the same to do */
+/** @param group one host with its steps, or several hosts with equivalent steps */
 function hostBlock(
   report: PlanReport,
   group: readonly (readonly [HostName, readonly Step[]])[],
   degree: Degree,
 ): readonly string[] {
   const [[host, steps] = ['', []]] = group
-  const final = steps.filter(step => step.risk === 'irreversible').length
+  const irreversible = steps.filter(step => step.risk === 'irreversible').length
   const name =
     group.length === 1
       ? `${text(host)} (${text(report.plan.hosts[host]?.address ?? '')})`
-      : `${text(hostsNamed(group.map(([one]) => one)))}, ${group.length} hosts alike`
+      : `${text(hostsNamed(group.map(([member]) => member)))}, ${group.length} hosts alike`
   return details(
-    `${name}: ${count(steps.length, 'step')}${final > 0 ? `, ${final} irreversible` : ''}`,
+    `${name}: ${count(steps.length, 'step')}${irreversible > 0 ? `, ${irreversible} irreversible` : ''}`,
     steps.flatMap((step, i) => {
       if (group.length === 1) return stepBlock(report, step, degree)
-      const all = group.flatMap(([, theirs]) => theirs[i] ?? [])
-      return stepBlock(report, step, degree, all).map(line => onAny(report, step, line))
+      const equivalent = group.flatMap(([, memberSteps]) => memberSteps[i] ?? [])
+      return stepBlock(report, step, degree, equivalent).map(line => onAny(report, step, line))
     }),
   )
 }
@@ -53,17 +53,17 @@ function stepBlock(
   report: PlanReport,
   step: Step,
   degree: Degree,
-  all: readonly Step[] = [step],
+  equivalent: readonly Step[] = [step],
 ): readonly string[] {
-  const needed = overview.condition(report, step, all.slice(1))
-  const called = all.length === 1 ? step.title : titleOn(step, 'each')
-  const title = `**${numbersOf(report, all)}** \`${step.id}\` ${text(called)}${needed === '' ? '' : `, _${text(needed)}_`}`
+  const needed = overview.condition(report, step, equivalent.slice(1))
+  const stepTitle = equivalent.length === 1 ? step.title : titleOn(step, 'each')
+  const title = `**${numbersOf(report, equivalent)}** \`${step.id}\` ${text(stepTitle)}${needed === '' ? '' : `, _${text(needed)}_`}`
   if (degree >= 3) return [`- ${title}: ${count(step.run.length, 'op')}`]
   const files = fileChanges(step, report.present ?? new Map())
   return [
     `${title}${step.needs.length === 0 ? '' : ` (after ${overview.needsWords(report, step, id => `\`${id}\``, text)})`}`,
     ...(step.run.length === 0 ? [] : fence('sh', step.run.map(showOp).join('\n'))),
-    ...files.flatMap(file => fileBlock(all.length === 1 ? file : { ...file, host: 'each' }, degree)),
+    ...files.flatMap(file => fileBlock(equivalent.length === 1 ? file : { ...file, host: 'each' }, degree)),
     '',
   ]
 }
@@ -76,27 +76,26 @@ function fileBlock(file: FileChange, degree: Degree): readonly string[] {
   return [`${name}${note}`, ...fence('diff', file.diff)]
 }
 
-/** All steps in the order of execution, folded. */
 export function wholeList(report: PlanReport): readonly string[] {
-  const all = overview.movingSteps(report)
-  const turns = laterTurns(report, all)
+  const pending = overview.movingSteps(report)
+  const turns = laterTurns(report, pending)
   const later = new Set(turns.flatMap(turn => turn.steps))
-  const moving = alikeSteps(
+  const groups = alikeSteps(
     report,
-    all.filter(step => !later.has(step)),
+    pending.filter(step => !later.has(step)),
   )
-  if (moving.length === 0) return []
-  const isFolded = turns.length > 0 || moving.some(steps => steps.length > 1)
+  if (groups.length === 0) return []
+  const isFolded = turns.length > 0 || groups.some(steps => steps.length > 1)
   return [
     ...details(
       'Whole ordered list',
-      moving.flatMap(steps => {
-        const [step, ...beside] = steps
+      groups.flatMap(steps => {
+        const [step, ...others] = steps
         if (step === undefined) return []
-        const needed = overview.condition(report, step, beside)
-        const name = beside.length === 0 ? `\`${step.id}\` ${text(step.title)}` : text(titleOn(step))
+        const needed = overview.condition(report, step, others)
+        const name = others.length === 0 ? `\`${step.id}\` ${text(step.title)}` : text(titleOn(step))
         const hosts = hostsNamed(steps.map(({ host }) => host))
-        // Several numbers are no marker of a list.
+        // A range such as "3-7." is not a valid Markdown list marker, so use bullets if any steps are grouped.
         const marker = isFolded ? `- ${numbersOf(report, steps)}:` : `${numbersOf(report, steps)}.`
         return [
           `${marker} ${name}, on ${text(hosts)}, ${roughly(takesOf(step, report.paces).p50Seconds)}${needed === '' ? '' : `, ${text(needed)}`}`,

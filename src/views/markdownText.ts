@@ -1,28 +1,32 @@
 import { visibleLine } from '../plan/visible.ts'
 
-/** A block that is folded. */
-export function details(summary: string, inside: readonly string[]): readonly string[] {
-  return [`<details><summary>${summary}</summary>`, '', ...inside, '', '</details>']
+export function details(summary: string, body: readonly string[]): readonly string[] {
+  return [`<details><summary>${summary}</summary>`, '', ...body, '', '</details>']
 }
 
-/** A fence longer than any run of backticks inside: what a command says can never end it. */
+const longestBacktickRun = (content: string): number =>
+  Math.max(0, ...[...content.matchAll(/`+/g)].map(match => match[0].length))
+
+/** Returns a code fence longer than any run of backticks in the content, so the content cannot close it. */
+export function chooseFence(content: string): string {
+  return '`'.repeat(Math.max(3, longestBacktickRun(content) + 1))
+}
+
 export function fence(language: string, body: string): readonly string[] {
-  const longest = Math.max(2, ...[...body.matchAll(/`+/g)].map(found => found[0].length))
-  const ticks = '`'.repeat(longest + 1)
+  const ticks = chooseFence(body)
   return [`${ticks}${language}`, body, ticks]
 }
 
-/** Words as they are, on one line: no backtick of theirs can end it. */
-export function code(words: string): string {
-  const line = visibleLine(words)
-  const longest = Math.max(0, ...[...line.matchAll(/`+/g)].map(found => found[0].length))
+export function code(content: string): string {
+  const line = visibleLine(content)
+  const longest = longestBacktickRun(line)
   const ticks = '`'.repeat(longest + 1)
   return longest === 0 ? `${ticks}${line}${ticks}` : `${ticks} ${line} ${ticks}`
 }
 
-/** Names from a playbook can neither make a link, nor mention anybody, nor open a tag. An entity of no width parts an @ from its name. */
-export function text(words: string): string {
-  return words
+/** Prevents text from creating links, HTML tags or @mentions. A zero-width space after each @ defuses mentions. */
+export function text(content: string): string {
+  return content
     .replace(/[\r\n]+/g, ' ')
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')

@@ -13,27 +13,27 @@ import { count } from './layout.ts'
 import { outlookOf, placeOf } from './places.ts'
 import type { PlanReport } from './text.ts'
 
-/** What a reviewer wants to know of one step that is dangerous. */
+/** A risky step with the reason for the risk and the safeguard against it. */
 export interface RiskRow {
   readonly step: Step
-  /** Counts from 1, in the order of execution. */
+  /** Position in execution order, starting at 1. */
   readonly number: number
   readonly severity: 'error' | 'warning' | 'note'
   readonly why: string
   readonly guard: string
 }
 
-/** One row of the quorum timeline: a group changed. */
+/** Member counts of all quorums during (`low`) and after one step. */
 export interface TimelineRow {
   readonly label: string
   readonly low: { readonly [quorum: string]: Margin }
   readonly after: { readonly [quorum: string]: Margin }
 }
 
-/** More steps than these are named by their first and last. */
+/** Longer lists of steps are shown as a range from first to last. */
 const MOST_NAMED = 3
 
-/** Steps that will or may run, in order. */
+/** Returns the steps that will or may run, in order. */
 export function movingSteps(report: PlanReport): readonly Step[] {
   const held = new Set(
     report.outlooks.filter(outlook => outlook.will === 'hold').map(outlook => outlook.step),
@@ -41,7 +41,7 @@ export function movingSteps(report: PlanReport): readonly Step[] {
   return report.plan.steps.filter(step => !held.has(step.id))
 }
 
-/** The headline of a plan in which nothing is to run: a playbook that is refused is not what the cluster is, whatever its steps say. */
+/** Returns the headline for a plan without pending steps. A plan with errors is reported as refused, not as unchanged. */
 export function idleWords({ findings }: PlanReport): string {
   const refused = findings
     .filter(({ finding }) => finding.severity === 'error')
@@ -49,97 +49,93 @@ export function idleWords({ findings }: PlanReport): string {
   return refused.length === 0 ? 'no changes' : `refused (${[...new Set(refused)].join(', ')})`
 }
 
-/** How many of the steps that will or may run are estimated by how long such steps took earlier. */
+/** Counts the pending steps whose time estimate is based on earlier runs. */
 export function learntCount(report: PlanReport): number {
   return movingSteps(report).filter(step => Object.hasOwn(report.paces ?? {}, step.kind)).length
 }
 
-/** The same in words: ', 12 of the steps by earlier runs here', or nothing. */
 export function learntWords(report: PlanReport): string {
-  const learnt = learntCount(report)
-  return learnt === 0 ? '' : `, ${learnt} of the steps by earlier runs here`
+  const withHistory = learntCount(report)
+  return withHistory === 0 ? '' : `, ${withHistory} of the steps by earlier runs here`
 }
 
-/** How long the steps that will or may run take together. A barrier takes no time, and hands on what it waits for. */
 export function estimateOf(report: PlanReport): Estimate {
   return estimate(timedSteps(report), report.paces)
 }
 
-/** The steps among these that each wait for the one before, and take as long as all together. */
 export function criticalPathOf(report: PlanReport): readonly OnPath[] {
   return criticalPath(timedSteps(report), report.paces)
 }
 
 function timedSteps(report: PlanReport): readonly Step[] {
-  const moving = new Set(movingSteps(report))
-  return report.plan.steps.filter(step => moving.has(step) || step.barrier)
+  const pending = new Set(movingSteps(report))
+  return report.plan.steps.filter(step => pending.has(step) || step.barrier)
 }
 
-/** What a step waits for: steps by their ids as `code` writes them, a barrier by what it stands for as `text` does. */
+/** Lists a step's dependencies. Ordinary steps appear by id, barriers by title. */
 export function needsWords(
   { plan }: PlanReport,
   { needs }: Step,
-  code: (id: string) => string,
-  text: (title: string) => string,
+  formatId: (id: string) => string,
+  formatTitle: (title: string) => string,
 ): string {
   return needs
     .map(id => {
-      const one = plan.steps[placeOf(plan, id) - 1]
-      return one?.barrier ? text(one.title) : code(id)
+      const dependency = plan.steps[placeOf(plan, id) - 1]
+      return dependency?.barrier ? formatTitle(dependency.title) : formatId(id)
     })
     .join(', ')
 }
 
-/** How many steps create, update and delete something. */
 export function actions(report: PlanReport): { readonly [action in Action]: number } {
   const total = { create: 0, update: 0, delete: 0 }
   for (const step of movingSteps(report)) total[actionOf(step, report.facts)] += 1
   return total
 }
 
-/** How many of the steps that will or may run are opaque: nothing tells whether they are needed. */
+/** Counts the pending opaque steps, which always run because they have no check for being done. */
 export function opaqueCount(report: PlanReport): number {
   return movingSteps(report).filter(step => step.opaque === true).length
 }
 
-/** Of the steps that may run: those that are needed only if something does not come true by itself. */
+/** Counts the steps that run only if their goal has not been reached on its own by then. */
 export function ifNeededCount(report: PlanReport): number {
   return report.outlooks.filter(outlook => outlook.after !== undefined).length
 }
 
 /**
- * 'only if still needed after steps 5 and 7' of a step that the plan is not sure to need, 'because step 5 changes Its servers' or 'owed since run
- * R' of one that follows a change; '' of any other.
- * @param beside steps that are told of together with it
+ * Explains when or why a step runs, such as 'only if still needed after steps 5 and 7' or 'because step 5 changes X'.
+ * Returns '' for an unconditional step.
+ * @param grouped other steps that are displayed together with this one
  */
-export function condition(report: PlanReport, step: Step, beside: readonly Step[] = []): string {
-  const { will, after, changedBy, because, knownAfter } = outlookOfAll(report, [step, ...beside])
-  const makers = knownAfter === undefined ? '' : stepsNamed(report, knownAfter)
+export function condition(report: PlanReport, step: Step, grouped: readonly Step[] = []): string {
+  const { will, after, changedBy, because, knownAfter } = outlookOfAll(report, [step, ...grouped])
+  const sourceSteps = knownAfter === undefined ? '' : stepsNamed(report, knownAfter)
   if (step.given !== undefined && will !== 'hold' && will !== 'run')
-    return `only if ${step.given.condition}${makers === '' ? '' : `, known after ${makers}`}`
+    return `only if ${step.given.condition}${sourceSteps === '' ? '' : `, known after ${sourceSteps}`}`
   const since = will === 'hold' ? undefined : owedSince(step, report.facts)
   if (since !== undefined) return since === '' ? 'owed since an earlier run' : `owed since run ${since}`
   if (because !== undefined) {
-    // A host that left its balancer comes back, which goes without saying.
+    // Returning a drained host to its load balancer needs no explanation.
     if (step.kind !== 'steps.drain') return becauseWords(report, because, will === 'run')
     return will === 'run' ? '' : `only if ${stepsNamed(report, because)} runs`
   }
   if (after !== undefined) return `only if still needed after ${stepsNamed(report, after)}`
-  if (will === 'depend' && makers !== '') return `only if it does not hold after ${makers}`
+  if (will === 'depend' && sourceSteps !== '') return `only if it does not hold after ${sourceSteps}`
   return changedBy === undefined ? '' : `only if it no longer holds after ${stepsNamed(report, changedBy)}`
 }
 
-/** What is foreseen for the first of these, with the earlier steps that all of them follow. */
+/** Returns the first step's forecast, extended with the earlier steps that any step of the group depends on. */
 function outlookOfAll({ outlooks }: PlanReport, steps: readonly Step[]): Partial<Outlook> {
   const [first = {}, ...more] = steps.map(
     ({ id }) => outlookOf(outlooks, id) ?? {},
   ) as readonly Partial<Outlook>[]
   if (more.length === 0) return first
-  const all = (key: 'after' | 'changedBy' | 'because' | 'knownAfter'): Partial<Outlook> =>
+  const merge = (key: 'after' | 'changedBy' | 'because' | 'knownAfter'): Partial<Outlook> =>
     first[key] === undefined
       ? {}
       : { [key]: [...new Set([first, ...more].flatMap(outlook => outlook[key] ?? []))] }
-  return { ...first, ...all('after'), ...all('changedBy'), ...all('because'), ...all('knownAfter') }
+  return { ...first, ...merge('after'), ...merge('changedBy'), ...merge('because'), ...merge('knownAfter') }
 }
 
 function becauseWords(report: PlanReport, causes: readonly StepId[], isSure: boolean): string {
@@ -150,21 +146,21 @@ function becauseWords(report: PlanReport, causes: readonly StepId[], isSure: boo
     return cause?.title.replace(` on ${cause.host}`, '')
   })
   const [title = 'something', ...others] = new Set(titles)
-  const what = others.length > 0 ? 'something' : title
-  return `because ${stepsNamed(report, causes)} ${change} ${what}`
+  const subject = others.length > 0 ? 'something' : title
+  return `because ${stepsNamed(report, causes)} ${change} ${subject}`
 }
 
-/** The run that left word that the step is owed; '' where nobody knows which. */
+/** Returns the id of the run that left this step pending: '' if the id is unknown, undefined if no run did. */
 function owedSince({ goal, run }: Step, facts: Facts): string | undefined {
   if (run.every(op => 'exec' in op && besidesNotes(op.exec) === undefined)) return undefined
   const notes = goal.flatMap(check => {
-    const seen = check.fact === OWED_FACT ? facts.get(factKey(check)) : undefined
-    return isObject(seen) ? Object.values(seen) : []
+    const value = check.fact === OWED_FACT ? facts.get(factKey(check)) : undefined
+    return isObject(value) ? Object.values(value) : []
   })
   return notes.length === 0 ? undefined : notes.map(String).sort()[0]
 }
 
-/** 'step 5', 'steps 5 and 7', 'steps 5 to 12' */
+/** Formats step numbers as 'step 5', 'steps 5 and 7' or 'steps 5 to 12'. */
 function stepsNamed({ plan }: PlanReport, ids: readonly StepId[]): string {
   const numbers = ids
     .map(id => placeOf(plan, id))
@@ -181,20 +177,20 @@ function stepsNamed({ plan }: PlanReport, ids: readonly StepId[]): string {
   return `${numbers.length === 1 ? 'step' : 'steps'} ${named}`
 }
 
-/** '12 steps, 1 more only if still needed and 2 that may run' */
+/** Returns a text such as '12 steps, 1 more only if still needed and 2 that may run'. */
 export function movingWords(report: PlanReport): string {
-  const number = (will: Outlook['will']): number =>
+  const countWith = (will: Outlook['will']): number =>
     report.outlooks.filter(outlook => outlook.will === will).length
   const ifNeeded = ifNeededCount(report)
-  const unseen = number('depend') - ifNeeded
+  const uncertain = countWith('depend') - ifNeeded
   return [
-    count(number('run'), 'step'),
+    count(countWith('run'), 'step'),
     ...(ifNeeded > 0 ? [`, ${ifNeeded} more only if still needed`] : []),
-    ...(unseen > 0 ? [` and ${unseen} that may run`] : []),
+    ...(uncertain > 0 ? [` and ${uncertain} that may run`] : []),
   ].join('')
 }
 
-/** What is said of a plan that has nothing to do: where hosts are left out, not all of it holds. */
+/** Summarises a plan without pending steps, including steps skipped because hosts were excluded. */
 export function restWords({ plan }: PlanReport): string {
   const hold = plan.steps.length
   const undone = plan.without?.left.length ?? 0
@@ -203,17 +199,15 @@ export function restWords({ plan }: PlanReport): string {
   return `${hold} steps already hold, ${undone} left undone${lost.length === 0 ? '' : ` without ${lost.join(', ')}`}`
 }
 
-/** How many hosts a live plan asked. */
 export function askedCount({ plan }: PlanReport): number {
   return Object.keys(plan.hosts).length - (plan.without?.hosts.length ?? 0)
 }
 
-/** The position of a step, from 1. */
 export function numberOf(report: PlanReport, step: Step): number {
   return placeOf(report.plan, step.id)
 }
 
-/** Everything dangerous, the worst first, each with what guards it. */
+/** Lists the risky steps, most severe first. */
 export function riskRows(report: PlanReport): readonly RiskRow[] {
   const rank = { error: 0, warning: 1, note: 2 }
   return movingSteps(report)
@@ -247,7 +241,7 @@ export function riskRows(report: PlanReport): readonly RiskRow[] {
     .sort((a, b) => rank[a.severity] - rank[b.severity] || a.number - b.number)
 }
 
-/** Said of a step that takes a group to where it can lose no member. Only groups that were further from it before count. */
+/** Describes how a step reduces a quorum to no spare members or below its majority, if it does. */
 function thinnest(report: PlanReport, step: Step): string | undefined {
   const at = numberOf(report, step) - 1
   const outlook = report.outlooks[at]
@@ -262,7 +256,7 @@ function thinnest(report: PlanReport, step: Step): string | undefined {
   return undefined
 }
 
-/** 'now', then one row whenever a group changes. A plan that moves none gives one row; no groups, none. */
+/** Returns a row for the current state and one per step that changes a quorum. Empty if the plan has no quorums. */
 export function timelineRows(report: PlanReport): readonly TimelineRow[] {
   const names = report.plan.quorums.map(quorum => quorum.name)
   if (names.length === 0) return []
@@ -292,7 +286,7 @@ function differs(a: Margin | undefined, b: Margin | undefined): boolean {
   return a?.up !== b?.up || a?.members !== b?.members
 }
 
-/** The margin nearest to loss while the plan runs, of groups that exist today; undefined when none is touched. */
+/** Finds the existing quorum that comes closest to losing its majority while the plan runs. */
 export function lowestMargin(
   report: PlanReport,
 ): { readonly name: string; readonly margin: Margin } | undefined {
@@ -308,25 +302,24 @@ export function lowestMargin(
   return lowest
 }
 
-/** Steps nothing undoes: beyond the first of them there is no way back. */
 export function pointsOfNoReturn(report: PlanReport): readonly Step[] {
   return movingSteps(report).filter(step => step.risk === 'irreversible' && step.undo === undefined)
 }
 
-/** Hosts in the plan's order with their steps that move; hosts without any are left out. */
+/** Keeps the plan's host order and omits hosts without pending steps. */
 export function stepsByHost(report: PlanReport): ReadonlyMap<HostName, readonly Step[]> {
   const byHost = new Map(Object.keys(report.plan.hosts).map((host): [HostName, Step[]] => [host, []]))
   for (const step of movingSteps(report)) byHost.get(step.host)?.push(step)
   return new Map([...byHost].filter(([, steps]) => steps.length > 0))
 }
 
-/** What the plan was made from, in a few words that never depend on a clock. */
+/** Describes where the host data came from (live, snapshot or offline) and any rehearsal result. */
 export function levelWords(report: PlanReport): string {
   const rehearsed = report.rehearsed === undefined ? '' : `; ${rehearsedWords(report.rehearsed)}`
   return `${chosenWords(report)}${askedWords(report)}${rehearsed}`
 }
 
-/** '--only w1,Release, ' of a part that somebody chose; '' of a whole plan. */
+/** Returns a prefix such as '--only w1,Release, ' for a partial plan, else ''. */
 export function chosenWords({ plan: { only } }: PlanReport): string {
   return only === undefined ? '' : `--only ${quote(only.chosen.join(','))}, `
 }

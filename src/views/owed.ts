@@ -3,7 +3,7 @@ import type { Follower } from '../plan/step.ts'
 import { hostsNamed } from './alike.ts'
 import type { PlanReport } from './text.ts'
 
-/** What a plan of a part leaves for the next whole apply: 'owed afterwards: Time service on w1'. */
+/** Lists follow-up work that a partial plan leaves for the next full apply: 'owed afterwards: Time service on w1'. */
 export function owedLines({ plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>): readonly string[] {
   const { sure, may } = owedAfterwards(plan, outlooks)
   return [

@@ -4,49 +4,54 @@ import { showCheck, showCommand, showOp } from '../plan/show.ts'
 import type { Check, Step } from '../plan/step.ts'
 import * as overview from './overview.ts'
 import { about, count } from './layout.ts'
+import { chooseFence } from './markdownText.ts'
+import { renderMarkdownTable } from './markup.ts'
 import { seenReport } from './seen.ts'
 import type { PlanReport } from './text.ts'
 
-/** The questions by name, so that a person can put them by hand. */
+/** Fact definitions by name. They provide the commands that an operator runs to check a step by hand. */
 export type Questions = ReadonlyMap<string, Pick<Fact, 'probe' | 'about' | 'secret' | 'picks'>>
 
-/** The plan as a runbook for hands: each step with what must hold, what to type, and how to see that it worked. */
-export function planPaper(given: PlanReport, questions: Questions): string {
-  const report = seenReport(given)
-  const moving = overview.movingSteps(report)
+/** Renders the plan as a Markdown checklist for manual execution, with preconditions, commands and checks per step. */
+export function planPaper(rawReport: PlanReport, facts: Questions): string {
+  const report = seenReport(rawReport)
+  const pending = overview.movingSteps(report)
   const hosts = Object.values(report.plan.hosts)
   return [
     `# ${report.plan.name}: runbook on paper`,
     '',
-    `Plan \`${report.digest}\`. ${overview.levelWords(report)}. ${count(moving.length, 'step')}.`,
+    `Plan \`${report.digest}\`. ${overview.levelWords(report)}. ${count(pending.length, 'step')}.`,
     '',
     'Do the steps in this order, one at a time. Look first: a step whose end already holds is done. Stop when something is not',
     'as it says. `secret://…` is a secret to fetch from where it is kept; `fact://…` is what the question of that name answers.',
     '',
     '## Hosts',
     '',
-    '| host | address | user | roles |',
-    '|---|---|---|---|',
-    ...hosts.map(
-      host =>
-        `| ${host.name} | ${host.address}${host.port === 22 ? '' : `:${host.port}`} | ${host.user} | ${host.roles.join(', ')} |`,
+    ...renderMarkdownTable(
+      ['host', 'address', 'user', 'roles'],
+      hosts.map(({ name, address, port, user, roles }) => [
+        name,
+        port === 22 ? address : `${address}:${port}`,
+        user,
+        roles.join(', '),
+      ]),
     ),
-    ...moving.flatMap(step => stepPaper(report, step, questions)),
+    ...pending.flatMap(step => stepPaper(report, step, facts)),
   ]
     .join('\n')
     .concat('\n')
 }
 
 /**
- * The checks that a person can judge. A step of a host that was not seen has one that keeps runbook from running it, and with that its goal is
- * not known either.
+ * Omits the internal 'step.decided' check, which blocks steps for hosts that were not inspected. If the goal contains
+ * that check, the real goal is unknown and is omitted too.
  */
 export function judgedByHand({ goal, requires }: Step): Pick<Step, 'goal' | 'requires'> {
   const isKnown = ({ fact }: Check): boolean => fact !== 'step.decided'
   return { goal: goal.every(isKnown) ? goal : [], requires: requires.filter(isKnown) }
 }
 
-function stepPaper(report: PlanReport, step: Step, questions: Questions): readonly string[] {
+function stepPaper(report: PlanReport, step: Step, facts: Questions): readonly string[] {
   const needed = overview
     .condition(report, step)
     .replace(/^only /, '')
@@ -68,14 +73,14 @@ function stepPaper(report: PlanReport, step: Step, questions: Questions): readon
           )}.`,
         ]),
     ...(needed === '' ? [] : [`Needed ${needed}${goal.length === 0 ? '' : ': look at its end first'}.`]),
-    ...checks('Begin only when', requires, questions),
+    ...checks('Begin only when', requires, facts),
     ...(step.run.length === 0 ? [] : ['', 'Type:', '']),
     ...step.run.flatMap(op => {
       const on = 'await' in op || 'ask' in op ? step.host : (op.on ?? step.host)
-      const said = 'write' in op ? `${showOp(op)}, content:\n${contentOf(op.content)}` : showOp(op)
-      return [`- [ ] on ${on}`, '', ...fence(said).map(line => `  ${line}`), '']
+      const instruction = 'write' in op ? `${showOp(op)}, content:\n${contentOf(op.content)}` : showOp(op)
+      return [`- [ ] on ${on}`, '', ...renderIndentedCode(instruction), '']
     }),
-    ...checks('Done when', goal, questions),
+    ...checks('Done when', goal, facts),
   ]
 }
 
@@ -83,19 +88,19 @@ function contentOf(value: Parameters<typeof showCommand>[0]['argv'][number]): st
   return showCommand({ argv: [], stdin: value }).replace(/^ ?<<< /, '')
 }
 
-function checks(title: string, some: readonly Check[], questions: Questions): readonly string[] {
-  if (some.length === 0) return []
+function checks(title: string, items: readonly Check[], facts: Questions): readonly string[] {
+  if (items.length === 0) return []
   return [
     '',
     `${title}:`,
     '',
-    ...some.flatMap(check => {
-      const probe = questions.get(check.fact)?.probe(check.args)
+    ...items.flatMap(check => {
+      const probe = facts.get(check.fact)?.probe(check.args)
       return [
         `- [ ] \`${showCheck(check)}\`, asked on ${check.host} by`,
         '',
-        ...fence(probe === undefined ? `(no question is called ${check.fact})` : showCommand(probe)).map(
-          line => `  ${line}`,
+        ...renderIndentedCode(
+          probe === undefined ? `(no question is called ${check.fact})` : showCommand(probe),
         ),
         '',
       ]
@@ -103,8 +108,7 @@ function checks(title: string, some: readonly Check[], questions: Questions): re
   ]
 }
 
-function fence(body: string): readonly string[] {
-  const longest = Math.max(2, ...[...body.matchAll(/`+/g)].map(found => found[0].length))
-  const ticks = '`'.repeat(longest + 1)
-  return [`${ticks}sh`, ...body.split('\n'), ticks]
+function renderIndentedCode(body: string): readonly string[] {
+  const ticks = chooseFence(body)
+  return [`${ticks}sh`, ...body.split('\n'), ticks].map(line => `  ${line}`)
 }

@@ -1,4 +1,3 @@
-/** Every form a plan can be shown in. */
 export const planFormats = [
   'text',
   'md',

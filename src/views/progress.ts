@@ -16,21 +16,20 @@ import { seenPlan } from './seen.ts'
 import type { View } from './view.ts'
 import { type Subjects, waitingWords } from './waiting.ts'
 
-/** The terminal the picture is drawn on. */
 export interface Terminal {
-  /** Where progress goes: stderr. */
+  /** The stream for the progress display, normally stderr. */
   readonly stream: NodeJS.WriteStream
   readonly paint: Paint
   readonly unicode: boolean
 }
 
-/** At most ten pictures a second, whatever the hosts print. */
+/** Limits redrawing to ten frames per second, however much the hosts print. */
 const REDRAW_MS = 100
 const TAIL = 3
 
 type AnyTask = ListrTaskObject<unknown, typeof ListrRenderer, typeof SimpleRenderer>
 
-/** What listr2 has no place for; one a step. */
+/** Per-step display state that listr2 tasks do not hold. */
 interface Extra {
   readonly step: Step
   sinceMs?: number
@@ -39,39 +38,38 @@ interface Extra {
   how?: How
 }
 
-/** A promise and the way to keep it. */
 interface Gate<T> {
-  readonly passed: Promise<T>
-  readonly open: (value: T) => void
+  readonly promise: Promise<T>
+  readonly resolve: (value: T) => void
 }
 type Ending = { readonly how: How } | { readonly failure: string } | 'never begun'
 
 function gate<T>(): Gate<T> {
-  let open: (value: T) => void = () => {}
-  const passed = new Promise<T>(resolve => (open = resolve))
-  return { passed, open }
+  let resolve: (value: T) => void = () => {}
+  const promise = new Promise<T>(settle => (resolve = settle))
+  return { promise, resolve }
 }
 
 /**
- * The run as a listr2 task list that only draws: every task waits for the events of its step and does nothing else. The
- * engine decides what runs; listr2 owns no signal, no order and no retry.
- * @param past events of a run that is gone on with: what it has done is done here too
+ * Shows a run as a listr2 task list. The tasks only mirror the engine's events; listr2 does no scheduling, retrying or
+ * signal handling.
+ * @param past events of the run being resumed, whose finished steps are shown as done
  */
 export function progress(
-  given: Plan,
+  rawPlan: Plan,
   terminal: Terminal,
   past: readonly Event[] = [],
   subjects: Subjects = new Map(),
 ): View {
-  const plan = seenPlan(given)
-  const extras = new Map<StepId, Extra>(plan.steps.map(step => [step.id, { step, tail: [] }]))
+  const plan = seenPlan(rawPlan)
+  const progressByStep = new Map<StepId, Extra>(plan.steps.map(step => [step.id, { step, tail: [] }]))
   const begun = new Map(plan.steps.map(step => [step.id, gate<boolean>()]))
   const ended = new Map(plan.steps.map(step => [step.id, gate<Ending>()]))
   const screen = createScreen(terminal)
   let nowMs = 0
   let sinceMs: number | undefined
   let drawnMs = -REDRAW_MS
-  let said: string | undefined
+  let notice: string | undefined
   let isOver = false
   let draw = (): void => {}
 
@@ -86,15 +84,15 @@ export function progress(
     render(): void {
       screen.begin()
       draw = () => {
-        const rows = this.tasks.map((task, i) => rowOf(task, extras.get(plan.steps[i]?.id ?? '')))
+        const rows = this.tasks.map((task, i) => rowOf(task, progressByStep.get(plan.steps[i]?.id ?? '')))
         screen.draw(size =>
           frame(rows, {
             ...size,
             name: plan.name,
             nowMs,
             sinceMs: sinceMs ?? nowMs,
-            ...left(),
-            ...(said === undefined ? {} : { said }),
+            ...estimateRemaining(),
+            ...(notice === undefined ? {} : { said: notice }),
             glyphs: terminal.unicode ? unicode : ascii,
             paint: terminal.paint,
           }),
@@ -107,9 +105,9 @@ export function progress(
     }
   }
 
-  /** From what is not yet done, less what has been waited already. */
-  const left = (): { readonly leftSeconds?: number } => {
-    const open = [...extras.values()].filter(extra => extra.how === undefined)
+  /** Estimates the remaining time from the unfinished steps, minus the time they have already run. */
+  const estimateRemaining = (): { readonly leftSeconds?: number } => {
+    const open = [...progressByStep.values()].filter(stepProgress => stepProgress.how === undefined)
     if (open.length === 0 || isOver) return {}
     const remaining = open.map(({ step, sinceMs: since }) => {
       const spent = since === undefined ? 0 : (nowMs - since) / 1000
@@ -125,10 +123,10 @@ export function progress(
     plan.steps.map(step => ({
       title: step.title,
       task: async (_context, wrapper): Promise<void> => {
-        // listr2 calls every task at once; one that no event has begun yet is still waiting.
+        // listr2 starts all tasks at once, so mark each as waiting until its step really starts.
         wrapper.task.state$ = ListrTaskState.WAITING
-        if (await begun.get(step.id)?.passed) wrapper.task.state$ = ListrTaskState.STARTED
-        const ending = await ended.get(step.id)?.passed
+        if (await begun.get(step.id)?.promise) wrapper.task.state$ = ListrTaskState.STARTED
+        const ending = await ended.get(step.id)?.promise
         if (ending === undefined || ending === 'never begun') wrapper.skip('never begun')
         else if ('failure' in ending) throw new Error(ending.failure)
       },
@@ -144,13 +142,13 @@ export function progress(
   const drawn = list.run()
 
   const finish = (id: StepId, ending: Ending): void => {
-    begun.get(id)?.open(ending !== 'never begun')
-    ended.get(id)?.open(ending)
+    begun.get(id)?.resolve(ending !== 'never begun')
+    ended.get(id)?.resolve(ending)
   }
   for (const event of past) {
     if (event.kind !== 'step-done') continue
-    const extra = extras.get(event.step)
-    if (extra !== undefined) note(extra, event, subjects)
+    const stepProgress = progressByStep.get(event.step)
+    if (stepProgress !== undefined) note(stepProgress, event, subjects)
     finish(event.step, { how: event.how })
   }
   return {
@@ -158,10 +156,10 @@ export function progress(
       nowMs = Math.max(nowMs, Date.parse(event.at))
       if (event.kind === 'run-started') sinceMs ??= nowMs
       if (!('step' in event)) return
-      const extra = extras.get(event.step)
-      if (extra === undefined) return
-      note(extra, event, subjects)
-      if (event.kind === 'step-started') begun.get(event.step)?.open(true)
+      const stepProgress = progressByStep.get(event.step)
+      if (stepProgress === undefined) return
+      note(stepProgress, event, subjects)
+      if (event.kind === 'step-started') begun.get(event.step)?.resolve(true)
       if (event.kind === 'step-done') finish(event.step, { how: event.how })
       if (event.kind === 'step-failed') finish(event.step, { failure: failureLine(event.failure) })
     },
@@ -172,7 +170,7 @@ export function progress(
       draw()
     },
     say(text) {
-      said = text
+      notice = text
       draw()
     },
     drop: () => screen.end(),
@@ -185,32 +183,32 @@ export function progress(
   }
 }
 
-function note(extra: Extra, event: Event, subjects: Subjects): void {
+function note(stepProgress: Extra, event: Event, subjects: Subjects): void {
   switch (event.kind) {
     case 'step-started':
-      extra.sinceMs ??= Date.parse(event.at)
+      stepProgress.sinceMs ??= Date.parse(event.at)
       return
     case 'output':
-      extra.tail = [...extra.tail, event.line].slice(-TAIL)
-      delete extra.note
+      stepProgress.tail = [...stepProgress.tail, event.line].slice(-TAIL)
+      delete stepProgress.note
       return
     case 'waiting':
-      extra.note = waitingWords(event.for, event.seen, subjects)
+      stepProgress.note = waitingWords(event.for, event.seen, subjects)
       return
     case 'step-failed':
-      extra.note = failureLine(event.failure)
+      stepProgress.note = failureLine(event.failure)
       return
     case 'step-done':
-      extra.how = event.how
+      stepProgress.how = event.how
       return
     default:
       return
   }
 }
 
-function rowOf(task: AnyTask, extra: Extra | undefined): Row {
+function rowOf(task: AnyTask, stepProgress: Extra | undefined): Row {
   const state = task.isCompleted()
-    ? extra?.how === 'already'
+    ? stepProgress?.how === 'already'
       ? 'already'
       : 'done'
     : task.hasFailed()
@@ -220,18 +218,18 @@ function rowOf(task: AnyTask, extra: Extra | undefined): Row {
         : 'waiting'
   return {
     title: task.title ?? '',
-    host: extra?.step.host ?? '',
-    section: extra?.step.section ?? '',
+    host: stepProgress?.step.host ?? '',
+    section: stepProgress?.step.section ?? '',
     state,
-    tail: extra?.tail ?? [],
-    ...(extra?.sinceMs === undefined ? {} : { sinceMs: extra.sinceMs }),
-    ...(extra?.note === undefined ? {} : { note: extra.note }),
+    tail: stepProgress?.tail ?? [],
+    ...(stepProgress?.sinceMs === undefined ? {} : { sinceMs: stepProgress.sinceMs }),
+    ...(stepProgress?.note === undefined ? {} : { note: stepProgress.note }),
   }
 }
 
-/** Draws over its last picture in one write; holds back what others write meanwhile and shows it afterwards. */
+/** Redraws the frame in place with a single write. Other output to stderr is buffered until the display ends. */
 function createScreen({ stream }: Terminal) {
-  // Results belong to stdout: it is neither written to nor held back.
+  // Pass stderr for both streams, so that results on stdout are never touched or buffered.
   const output = new ProcessOutput(stream, stream, { dump: ['stderr'], leaveEmptyLine: false })
   let height = 0
   let open = false
@@ -246,9 +244,9 @@ function createScreen({ stream }: Terminal) {
       if (!open) return
       const lines = drawn({ columns: stream.columns || 80, rows: stream.rows || 24 })
       const up = height === 0 ? '' : `\u001B[${height}A\r`
-      // Letters twice as wide as others make a line wrap, and the next picture would begin too low: the terminal cuts it.
-      const picture = lines.map(line => `${line}\u001B[K\n`).join('')
-      output.toStderr(`${up}\u001B[?7l${picture}\u001B[?7h\u001B[J`, false)
+      // Turn off line wrapping, because wide characters could wrap a line and misplace the next frame.
+      const content = lines.map(line => `${line}\u001B[K\n`).join('')
+      output.toStderr(`${up}\u001B[?7l${content}\u001B[?7h\u001B[J`, false)
       height = lines.length
     },
     end(): void {

@@ -1,8 +1,8 @@
 import { noPaint, ofHost, type Paint, wrap } from './layout.ts'
 
-/** The recipes there are, and which of them fit what was seen. */
+/** All recovery recipes, and which of them match the state of the hosts. */
 export interface RecipeList {
-  /** Of the playbook. */
+  /** Name of the playbook. */
   readonly name: string
   readonly recipes: readonly {
     readonly name: string
@@ -10,36 +10,36 @@ export interface RecipeList {
     readonly when: string
     readonly ladder: readonly string[]
   }[]
-  /** Names of those that fit. */
+  /** Names of the recipes that match the observed state. */
   readonly fits: readonly string[]
-  /** Hosts that could not be asked, with the reason. */
+  /** Unreachable hosts, each with its error message. */
   readonly silent: readonly { readonly host: string; readonly message: string }[]
 }
 
-/** One line a recipe, those that fit marked; below them the ladder of each that fits. 80 columns, ASCII. */
+/** Lists all recovery recipes, marks those that match, and prints the procedure of each matching recipe. */
 export function recipeList({ name, recipes, fits, silent }: RecipeList, paint: Paint = noPaint): string {
-  const longest = Math.max(...recipes.map(one => one.name.length))
+  const longest = Math.max(...recipes.map(recipe => recipe.name.length))
   return [
     `${paint.bold(name)}: ${fits.length === 0 ? 'the hosts point to no recipe' : `the hosts point to ${fits.join(', ')}`}`,
     '',
-    ...recipes.map(one => {
-      const line = `${fits.includes(one.name) ? '->' : '  '} ${one.name.padEnd(longest)}  ${one.title}`
-      return fits.includes(one.name) ? paint.yellow(line) : line
+    ...recipes.map(recipe => {
+      const line = `${fits.includes(recipe.name) ? '->' : '  '} ${recipe.name.padEnd(longest)}  ${recipe.title}`
+      return fits.includes(recipe.name) ? paint.yellow(line) : line
     }),
     ...recipes
-      .filter(one => fits.includes(one.name))
-      .flatMap(one => [
+      .filter(recipe => fits.includes(recipe.name))
+      .flatMap(recipe => [
         '',
-        paint.bold(one.title),
-        ...wrap(`  ${one.when}`, paint.columns, '  '),
-        ...one.ladder.flatMap((rung, i) => wrap(`  ${i + 1}. ${rung}`, paint.columns, '     ')),
+        paint.bold(recipe.title),
+        ...wrap(`  ${recipe.when}`, paint.columns, '  '),
+        ...recipe.ladder.flatMap((rung, i) => wrap(`  ${i + 1}. ${rung}`, paint.columns, '     ')),
       ]),
     ...(silent.length === 0
       ? []
       : [
           '',
           paint.bold('Could not be asked, and so taken for lost here'),
-          ...silent.flatMap(one => wrap(`  ${ofHost(one.host, one.message)}`, paint.columns, '    ')),
+          ...silent.flatMap(entry => wrap(`  ${ofHost(entry.host, entry.message)}`, paint.columns, '    ')),
         ]),
   ]
     .join('\n')

@@ -3,21 +3,20 @@ import { type Annotation, annotations, type Places } from './annotation.ts'
 import { levelWords } from './overview.ts'
 import type { PlanReport } from './text.ts'
 
-/** What stands beside the plan in a report file. */
+/** Source locations and tool version for reports that link back to the playbook. */
 export interface Origin {
   readonly playbook: string
   readonly places: Places
-  /** Version of runbook. */
   readonly tool: string
 }
 
-/** SARIF 2.1.0 for code scanning: one result per finding and risk, at the line of the playbook it speaks of. */
+/** Renders SARIF 2.1.0 for code scanning, with one result per finding or risk. */
 export function planSarif(report: PlanReport, { playbook, places, tool }: Origin): string {
   const results = annotations(report, playbook, places)
-  const rules = [...new Map(results.map(one => [one.code, one])).values()].sort((a, b) =>
+  const rules = [...new Map(results.map(annotation => [annotation.code, annotation])).values()].sort((a, b) =>
     a.code < b.code ? -1 : 1,
   )
-  const seen = new Map<string, number>()
+  const occurrences = new Map<string, number>()
   const document = {
     $schema: 'https://json.schemastore.org/sarif-2.1.0.json',
     version: '2.1.0',
@@ -38,34 +37,41 @@ export function planSarif(report: PlanReport, { playbook, places, tool }: Origin
         },
         columnKind: 'utf16CodeUnits',
         properties: { plan: report.digest, level: levelWords(report) },
-        results: results.map(one => result(one, rules, seen)),
+        results: results.map(annotation => result(annotation, rules, occurrences)),
       },
     ],
   }
   return `${JSON.stringify(document, null, 1)}\n`
 }
 
-function result(one: Annotation, rules: readonly Annotation[], seen: Map<string, number>): object {
-  // The same risk at another line is still the same risk.
-  const identity = `${one.code} ${one.step ?? one.message}`
-  const times = (seen.get(identity) ?? 0) + 1
-  seen.set(identity, times)
+function result(
+  annotation: Annotation,
+  rules: readonly Annotation[],
+  occurrences: Map<string, number>,
+): object {
+  // Leave the line number out of the fingerprint, so that a result keeps its identity when lines move.
+  const identity = `${annotation.code} ${annotation.step ?? annotation.message}`
+  const times = (occurrences.get(identity) ?? 0) + 1
+  occurrences.set(identity, times)
   return {
-    ruleId: one.code,
-    ruleIndex: rules.findIndex(rule => rule.code === one.code),
-    level: one.severity,
-    message: { text: one.help === undefined ? one.message : `${one.message}. ${one.help}` },
+    ruleId: annotation.code,
+    ruleIndex: rules.findIndex(rule => rule.code === annotation.code),
+    level: annotation.severity,
+    message: {
+      text: annotation.help === undefined ? annotation.message : `${annotation.message}. ${annotation.help}`,
+    },
     locations: [
       {
         physicalLocation: {
-          artifactLocation: { uri: uriOf(one.file) },
-          region: { startLine: one.line, startColumn: one.column },
+          artifactLocation: { uri: uriOf(annotation.file) },
+          region: { startLine: annotation.line, startColumn: annotation.column },
         },
       },
     ],
     partialFingerprints: {
       'runbook/v1': identity,
-      // The only one that GitHub reads: https://docs.github.com/en/code-security/code-scanning/integrating-with-code-scanning/sarif-support-for-code-scanning
+      // GitHub reads only this fingerprint:
+      // https://docs.github.com/en/code-security/code-scanning/integrating-with-code-scanning/sarif-support-for-code-scanning
       primaryLocationLineHash: `${digest(identity).slice(0, 16)}:${times}`,
     },
   }

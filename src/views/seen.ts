@@ -3,8 +3,8 @@ import type { Only, Plan, Step } from '../plan/step.ts'
 import type { PlanReport } from './text.ts'
 
 /**
- * A plan with its titles, names and reasons as they may be shown. Commands, files and questions stay: `plan/show.ts` and `fileChange.ts` spell
- * them out. For showing only, never for running.
+ * Escapes invisible characters in a plan's titles, names and reasons. Commands and files are escaped later, when they
+ * are formatted. The result is for display only and must never be executed.
  */
 export function seenPlan(plan: Plan): Plan {
   return {
@@ -19,12 +19,12 @@ export function seenPlan(plan: Plan): Plan {
   }
 }
 
-/** What notes are called stays: steps are found by it. */
+/** Escapes only the display names, because the other fields are used to look up steps. */
 function seenOnly({ chosen, hosts, follow }: Only): Only {
   return {
     chosen: chosen.map(visibleLine),
     hosts,
-    follow: follow.map(one => ({ ...one, name: visibleLine(one.name) })),
+    follow: follow.map(follower => ({ ...follower, name: visibleLine(follower.name) })),
   }
 }
 
@@ -33,7 +33,6 @@ function seenStep(step: Step): Step {
   return title === step.title && section === step.section ? step : { ...step, title, section }
 }
 
-/** The same for all that is said about a plan. */
 export function seenReport(report: PlanReport): PlanReport {
   const { after, rehearsed } = report
   return {

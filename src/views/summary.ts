@@ -11,22 +11,22 @@ import { count, duration, noPaint, type Paint, table, wrap } from './layout.ts'
 import { isUntold, share, spareWords } from './marginWords.ts'
 import { seenPlan } from './seen.ts'
 
-/** All that is said when a run has ended. */
+/** Data for the summary that is printed when a run ends. */
 export interface RunReport {
   readonly plan: Plan
   readonly run: Run
   readonly tookSeconds: number
-  /** Every group as it is now; undefined when it could not be asked or nobody asked. */
+  /** Current state of each quorum. Undefined if the hosts were not, or could not be, queried. */
   readonly quorums?: { readonly [name: string]: Margin }
-  /** What a failure usually means, where that is known. */
+  /** Returns the usual cause of a failure, if one is known. */
   readonly meaning?: (failure: Failure, step: Step) => string | undefined
-  /** How well the run kept to its plan. */
+  /** Comparison of the executed steps with the planned steps. */
   readonly fidelity?: Fidelity
-  /** The command to type next. */
+  /** Suggested next command for the user. */
   readonly next: string
 }
 
-/** How many steps ended in which way. */
+/** Counts the steps of a run by outcome. */
 export function tallySteps(run: Run): { readonly [how in How | 'failed' | 'in-doubt' | 'left']: number } {
   const tally = { changed: 0, already: 0, assumed: 0, failed: 0, 'in-doubt': 0, left: 0 }
   for (const step of run.steps.values()) {
@@ -37,9 +37,9 @@ export function tallySteps(run: Run): { readonly [how in How | 'failed' | 'in-do
   return tally
 }
 
-/** What was done, what went wrong and why, whether the cluster is safe, and what to type next. 80 columns. */
-export function summaryText(given: RunReport, paint: Paint = noPaint): string {
-  const report = { ...given, plan: seenPlan(given.plan) }
+/** Summarises a finished run: changes, failures, the state of the quorums and the next command. */
+export function summaryText(rawReport: RunReport, paint: Paint = noPaint): string {
+  const report = { ...rawReport, plan: seenPlan(rawReport.plan) }
   const { run, plan } = report
   const broken = plan.steps.flatMap(step => {
     const state = run.steps.get(step.id)
@@ -51,7 +51,7 @@ export function summaryText(given: RunReport, paint: Paint = noPaint): string {
     ...headline(report, paint),
     ...(report.fidelity === undefined ? [] : [fidelityLine(report.fidelity)]),
     ...spentLines(report, paint),
-    ...broken.flatMap(one => failureBlock(one.step, one.state, one.failure, report, paint)),
+    ...broken.flatMap(failed => failureBlock(failed.step, failed.state, failed.failure, report, paint)),
     ...(run.held ?? []).map(
       ({ step, quorum, up, members }) =>
         `held back: ${step} would take ${quorum} (${up} of ${members} up) below its majority`,
@@ -70,7 +70,7 @@ function spentLines({ plan, run, tookSeconds }: RunReport, paint: Paint): readon
   return line === undefined ? [] : wrap(line, paint.columns, '  ').map(paint.dim)
 }
 
-/** Groups that were allowed to lose their majority, one line for each reason. */
+/** Lists the reasons the user gave for allowing a quorum to lose its majority. */
 function overrideLines({ quorums }: Plan): readonly string[] {
   const reasons = [...new Set(quorums.flatMap(quorum => quorum.mayBreak ?? []))]
   return reasons.map(
@@ -83,11 +83,11 @@ function leftOutLines(plan: Plan, paint: Paint): readonly string[] {
   const hosts = missing(plan)
   const left = plan.without?.left ?? []
   if (hosts.length === 0) return []
-  const undone =
+  const skippedNote =
     left.length === 0
       ? 'no step was skipped'
       : `${count(left.length, 'step')} skipped; an apply without --without does the rest`
-  return wrap(`left out: ${hosts.join(', ')}; ${undone}`, paint.columns, '  ').map(paint.yellow)
+  return wrap(`left out: ${hosts.join(', ')}; ${skippedNote}`, paint.columns, '  ').map(paint.yellow)
 }
 
 function headline(report: RunReport, paint: Paint): readonly string[] {
@@ -101,21 +101,21 @@ function headline(report: RunReport, paint: Paint): readonly string[] {
     ...(doubt > 0 ? [`${doubt} in doubt`] : []),
     ...(left > 0 ? [`${left} not begun`] : []),
   ]
-  const words = {
+  const outcomeStyles = {
     done: ['done', paint.green],
     failed: ['failed', paint.red],
     stopped: ['stopped', paint.yellow],
     'in-doubt': ['in doubt', paint.red],
     open: ['not ended', paint.yellow],
   } as const
-  const [outcome, colour] = words[report.run.outcome ?? 'open']
+  const [outcome, colour] = outcomeStyles[report.run.outcome ?? 'open']
   const text = `${report.plan.name}: ${outcome}, ${parts.join(', ')}, ${duration(report.tookSeconds)}`
   return wrap(text, paint.columns, '  ').map((line, i) =>
     i === 0 ? line.replace(`: ${outcome}`, `: ${colour(outcome)}`) : line,
   )
 }
 
-/** Of the changes: those that ran because nothing tells whether they are needed. */
+/** Opaque steps have no check for being done, so they always count as changes. */
 function opaqueDone({ plan, run }: RunReport): number {
   return plan.steps.filter(step => step.opaque === true && run.steps.get(step.id)?.how === 'changed').length
 }
@@ -148,14 +148,14 @@ function safety(report: RunReport, paint: Paint): readonly string[] {
   if (groups.length === 0) return ['']
   if (groups.every(([, margin]) => margin.members === 0))
     return ['', 'Is the cluster safe? No quorum exists yet.', '']
-  const those = (are: (margin: Margin) => boolean): string =>
-    groups.flatMap(([name, margin]) => (are(margin) ? [name] : [])).join(', ')
-  const [lost, untold] = [those(isLost), those(isUntold)]
+  const namesWhere = (predicate: (margin: Margin) => boolean): string =>
+    groups.flatMap(([name, margin]) => (predicate(margin) ? [name] : [])).join(', ')
+  const [lost, unknown] = [namesWhere(isLost), namesWhere(isUntold)]
   const verdict =
     lost !== ''
       ? paint.red(`NO, majority lost: ${lost}`)
-      : untold !== ''
-        ? paint.yellow(`Nobody could tell of ${untold}; \`runbook status\` asks again.`)
+      : unknown !== ''
+        ? paint.yellow(`Nobody could tell of ${unknown}; \`runbook status\` asks again.`)
         : paint.green('yes, every group has its majority')
   const rows = table(groups.map(([name, margin]) => ['', name, `${share(margin)} up`, spareWords(margin)]))
   return ['', `Is the cluster safe? ${verdict}`, ...rows, '']

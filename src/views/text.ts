@@ -46,43 +46,42 @@ import {
   wrapCommand,
 } from './layout.ts'
 
-/** Below it nobody asks what takes so long. */
+/** The critical path is shown only for plans estimated to take at least this long. */
 const LONG_SECONDS = 300
 
-/** A finding and the place in the playbook it speaks of, as `file:line:column`. */
+/** A finding with its location in the playbook, as `file:line:column`. */
 export interface PlacedFinding {
   readonly finding: Finding
   readonly place?: string
 }
 
-/** All that is said about a plan before it runs. */
+/** Everything that the views need to display a plan before it runs. */
 export interface PlanReport {
   readonly plan: Plan
   readonly digest: Digest
-  /** What was seen on the hosts, or with `offline` assumed of them. */
+  /** Facts observed on the hosts, or assumed for an offline plan. */
   readonly facts: Facts
-  /** 'live': the hosts were asked. 'offline': none was asked, nothing is assumed to be there. */
+  /** Source of the facts: the live hosts, a snapshot, or assumptions (offline). */
   readonly level: Level
-  /** When it was looked at, RFC 3339 in UTC: only of what was seen earlier, so that the same input gives the same text. */
+  /** Time of the snapshot (RFC 3339, UTC). Unset for live plans, to keep their output reproducible. */
   readonly seenAt?: string
-  /** Offline: the playbook that the hosts are taken to be as left by. */
+  /** For offline plans: the playbook that is assumed to have been applied to the hosts already. */
   readonly after?: string
   readonly rehearsed?: Rehearsed
-  /** How long steps took here earlier. */
+  /** Step durations measured in earlier runs. */
   readonly paces?: Paces
-  /** What managed files hold now. */
+  /** Current contents of the managed files, used for diffs. */
   readonly present?: Present
   readonly outlooks: readonly Outlook[]
   readonly findings: readonly PlacedFinding[]
 }
 
-/** Keeps a phrase on one line while text is wrapped. */
 const unbroken = '\u00A0'
 const signs = { run: '+', hold: '=', depend: '?' } as const
 
-/** The plan for a person: what it comes to, what is dangerous about it, how the quorums fare, then every step. */
-export function planText(given: PlanReport, paint: Paint = noPaint): string {
-  const report = seenReport(given)
+/** Renders the plan for the terminal: summary, findings, risks, quorums, then every step. */
+export function planText(rawReport: PlanReport, paint: Paint = noPaint): string {
+  const report = seenReport(rawReport)
   return [
     head(report, paint),
     ...steps(report, paint),
@@ -93,7 +92,7 @@ export function planText(given: PlanReport, paint: Paint = noPaint): string {
     .concat('\n')
 }
 
-/** The plan without its steps. */
+/** Renders everything in the plan except the list of steps. */
 export function planHead(report: PlanReport, paint: Paint = noPaint): string {
   return head(seenReport(report), paint)
 }
@@ -108,17 +107,17 @@ function head(report: PlanReport, paint: Paint): string {
   ].join('\n')
 }
 
-/** Steps by what they will do. */
+/** Counts the steps that will run, are already satisfied (`hold`), or may run (`depend`). */
 export function counts(outlooks: readonly Outlook[]): {
   readonly run: number
   readonly hold: number
   readonly depend: number
 } {
-  const number = (will: Outlook['will']): number => outlooks.filter(one => one.will === will).length
-  return { run: number('run'), hold: number('hold'), depend: number('depend') }
+  const countWith = (will: Outlook['will']): number =>
+    outlooks.filter(outlook => outlook.will === will).length
+  return { run: countWith('run'), hold: countWith('hold'), depend: countWith('depend') }
 }
 
-/** What the plan comes to, in a line or two, and which plan it is. */
 export function planSummary(report: PlanReport, paint: Paint = noPaint): string {
   return summary(seenReport(report), paint).join('\n')
 }
@@ -147,12 +146,12 @@ function summary(report: PlanReport, paint: Paint): readonly string[] {
       ),
       ...identity,
     ]
-  const moving = movingSteps(report)
+  const pending = movingSteps(report)
   const { p50Seconds, p90Seconds } = estimateOf(report)
-  const opaque = moving.filter(step => step.opaque).length
+  const opaque = pending.filter(step => step.opaque).length
   const ifNeeded = ifNeededCount(report)
   const learnt = learntCount(report)
-  const final = moving.filter(step => step.risk === 'irreversible' && step.undo === undefined).length
+  const irreversible = pending.filter(step => step.risk === 'irreversible' && step.undo === undefined).length
   const parts = [
     `${count(run, 'step')} to run`,
     ...(ifNeeded > 0 ? [`${ifNeeded} more only if still needed`] : []),
@@ -161,8 +160,8 @@ function summary(report: PlanReport, paint: Paint): readonly string[] {
     `${about(p50Seconds)} (slow: ${roughly(p90Seconds)})`,
     ...(learnt > 0 ? [`${learnt} of the steps by earlier runs here`] : []),
     ...(opaque > 0 ? [`${opaque} opaque (${opaque === 1 ? 'runs' : 'run'} every time)`] : []),
-    ...(final > 0 ? [`${count(final, 'step')} cannot be undone`] : []),
-    // A playbook of own steps alone has none, and never will.
+    ...(irreversible > 0 ? [`${count(irreversible, 'step')} cannot be undone`] : []),
+    // Playbooks with only custom steps have no quorums to report on.
     ...(plan.quorums.length > 0 ? [lowestWords(report)] : []),
   ]
   const whole = parts.map(part => part.replaceAll(' ', unbroken)).join(', ')
@@ -172,25 +171,23 @@ function summary(report: PlanReport, paint: Paint): readonly string[] {
   return [...lines.map(line => paint.bold(line)), ...pathLines(report, p50Seconds, paint), ...identity]
 }
 
-/** What makes the time so long, where it is long. */
 function pathLines(report: PlanReport, p50Seconds: number, paint: Paint): readonly string[] {
   if (p50Seconds < LONG_SECONDS) return []
   const path = criticalPathOf(report)
   if (path.length < 2) return []
-  const words = `critical path: ${count(path.length, 'step')}, mostly ${pathWords(path, roughly)}`
-  return wrap(words, paint.columns, '  ').map(paint.dim)
+  const description = `critical path: ${count(path.length, 'step')}, mostly ${pathWords(path, roughly)}`
+  return wrap(description, paint.columns, '  ').map(paint.dim)
 }
 
 function rehearsalLines({ rehearsed }: PlanReport, paint: Paint): readonly string[] {
   if (rehearsed === undefined) return []
-  const found = [...rehearsed.stuck, ...rehearsed.diverged, ...rehearsed.wrong]
+  const problems = [...rehearsed.stuck, ...rehearsed.diverged, ...rehearsed.wrong]
   return [
     ...wrap(rehearsedWords(rehearsed), paint.columns, '  ').map(isClean(rehearsed) ? paint.green : paint.red),
-    ...found.flatMap(line => wrap(`  ${line}`, paint.columns, '    ')),
+    ...problems.flatMap(line => wrap(`  ${line}`, paint.columns, '    ')),
   ]
 }
 
-/** Only groups that exist today can be brought nearer to their loss. */
 function lowestWords(report: PlanReport): string {
   const now = margins(report.plan.quorums, report.facts)
   if (Object.values(now).every(margin => margin.members === 0)) return 'no quorum exists yet'
@@ -224,18 +221,18 @@ function findingLines(findings: readonly PlacedFinding[], paint: Paint): readonl
   ]
 }
 
-/** One row whenever a group changes; tables no wider than the terminal, one under the other. */
+/** Shows one row per quorum change. Splits the columns into several tables if the terminal is too narrow. */
 function timeline(report: PlanReport, paint: Paint): readonly string[] {
   const names = report.plan.quorums.map(quorum => quorum.name)
   if (names.length === 0) return []
   const rows = timelineRows(report)
   if (rows.length === 1) {
-    const there = Object.entries(rows[0]?.after ?? {}).filter(([, margin]) => margin.members > 0)
-    if (there.length === 0) return []
+    const existing = Object.entries(rows[0]?.after ?? {}).filter(([, margin]) => margin.members > 0)
+    if (existing.length === 0) return []
     return [
       '',
       paint.bold('Quorums'),
-      ...table(there.map(([name, margin]) => [`  ${name}`, `${share(margin)} up`, spareWords(margin)])),
+      ...table(existing.map(([name, margin]) => [`  ${name}`, `${share(margin)} up`, spareWords(margin)])),
     ]
   }
   const labelWidth = Math.min(34, Math.max(10, ...rows.map(row => row.label.length)))
@@ -251,12 +248,12 @@ function timeline(report: PlanReport, paint: Paint): readonly string[] {
     room -= wide
   }
   const blocks: string[] = []
-  for (const [i, some] of tables.entries()) {
+  for (const [i, columns] of tables.entries()) {
     const lines = table([
-      ['  after step'.padEnd(labelWidth + 2), ...some],
+      ['  after step'.padEnd(labelWidth + 2), ...columns],
       ...rows.map(row => [
         `  ${cut(row.label, labelWidth)}`,
-        ...some.map(name => cell(row.low[name], row.after[name])),
+        ...columns.map(name => cell(row.low[name], row.after[name])),
       ]),
     ])
     blocks.push(...(i === 0 ? [] : ['']), ...lines)
@@ -280,8 +277,8 @@ function steps(report: PlanReport, paint: Paint): readonly string[] {
     if (known === undefined) sections.set(step.section, [step])
     else known.push(step)
   }
-  // Many hosts get the very same commands and files; they are written out once.
-  const written = new Map<string, number>()
+  // Tracks the step in which each command or diff was first printed, so that repeats can refer to it.
+  const firstPrintedAt = new Map<string, number>()
   return [...sections].flatMap(([section, inside]) => {
     if (inside.every(step => will.get(step.id) === 'hold'))
       return ['', `${paint.bold(section)}: ${allHold(inside.length)}`]
@@ -291,15 +288,15 @@ function steps(report: PlanReport, paint: Paint): readonly string[] {
     return [
       '',
       paint.bold(section),
-      ...alikeSteps(report, first).flatMap(some => [
-        ...stepLines(report, some, will, written, paint),
-        ...turns.filter(({ after }) => some.includes(after)).flatMap(turn => turnLines(report, turn, paint)),
+      ...alikeSteps(report, first).flatMap(group => [
+        ...stepLines(report, group, will, firstPrintedAt, paint),
+        ...turns.filter(({ after }) => group.includes(after)).flatMap(turn => turnLines(report, turn, paint)),
       ]),
     ]
   })
 }
 
-/** '  6-250 then the same on w2 to w50, one at a time' */
+/** Renders a line such as '6-250 then the same on w2 to w50, one at a time'. */
 function turnLines(report: PlanReport, { steps: later, words }: LaterTurns, paint: Paint): readonly string[] {
   const margin = ' '.repeat(String(report.plan.steps.length).length + 3)
   return wrap(`${numbersOf(report, later)} ${words}`, paint.columns - 2, margin).map(line =>
@@ -311,23 +308,23 @@ function allHold(steps: number): string {
   return steps === 1 ? 'its one step already holds' : `all ${steps} steps already hold`
 }
 
-/** @param alike a step, or what many hosts do alike */
+/** @param group a single step, or equivalent steps on several hosts */
 function stepLines(
   report: PlanReport,
-  alike: readonly Step[],
+  group: readonly Step[],
   outlooks: ReadonlyMap<StepId, Outlook['will']>,
-  written: Map<string, number>,
+  firstPrintedAt: Map<string, number>,
   paint: Paint,
 ): readonly string[] {
   const { plan } = report
-  const [step, ...beside] = alike
+  const [step, ...others] = group
   if (step === undefined) return []
   const will = outlooks.get(step.id) ?? 'depend'
-  const numbers = [step, ...beside.slice(-1)].map(({ id }) => placeOf(plan, id))
+  const numbers = [step, ...others.slice(-1)].map(({ id }) => placeOf(plan, id))
   const position = numbers.join('-').padStart(String(plan.steps.length).length)
-  const needed = condition(report, step, beside)
-  const hosts = hostsNamed(alike.map(({ host }) => host))
-  const title = beside.length === 0 ? step.title : titleOn(step, count(alike.length, 'host'))
+  const needed = condition(report, step, others)
+  const hosts = hostsNamed(group.map(({ host }) => host))
+  const title = others.length === 0 ? step.title : titleOn(step, count(group.length, 'host'))
   const isDue = will === 'run' && needed !== ''
   const due = isDue ? `: ${owedWord(step)}, ${needed}` : ''
   const head = `  ${position} ${signs[will]} ${title}${due}`
@@ -338,7 +335,7 @@ function stepLines(
     will === 'hold'
       ? step.barrier
         ? '[only order]'
-        : beside.length === 0
+        : others.length === 0
           ? '[holds]'
           : `[${hosts}, holds]`
       : `[${hosts}, ${roughly(takesOf(step, report.paces).p50Seconds)}${risk}${opaque}${only}]`
@@ -353,26 +350,26 @@ function stepLines(
   const width = paint.columns - margin.length
   const commands = step.run.flatMap(op => opLines(op, step, width))
   const files = report.present === undefined ? [] : fileChanges(step, report.present)
-  const same = commands.length > 1 ? written.get(commands.join('\n')) : undefined
-  if (same === undefined) written.set(commands.join('\n'), placeOf(plan, step.id))
+  const same = commands.length > 1 ? firstPrintedAt.get(commands.join('\n')) : undefined
+  if (same === undefined) firstPrintedAt.set(commands.join('\n'), placeOf(plan, step.id))
   const notes = report.level === 'offline' ? [] : files.flatMap(({ note }) => note ?? [])
   const change = [...notes, ...files.map(file => file.diff)].join('\n')
-  // A step without a command or a file has '' here.
-  const sameChange = change === '' ? undefined : written.get(change)
-  if (sameChange === undefined) written.set(change, placeOf(plan, step.id))
-  // The same script with other words behind it is another command.
+  // An empty string means that the step has no file changes to show.
+  const sameChange = change === '' ? undefined : firstPrintedAt.get(change)
+  if (sameChange === undefined) firstPrintedAt.set(change, placeOf(plan, step.id))
+  // Different commands can share a script, so repeated scripts are tracked separately.
   const place = placeOf(plan, step.id)
-  const where = (script: string): string | undefined => {
+  const findReference = (script: string): string | undefined => {
     if (script.split('\n').length < 3) return undefined
-    const first = written.get(script)
-    if (first === undefined) written.set(script, place)
+    const first = firstPrintedAt.get(script)
+    if (first === undefined) firstPrintedAt.set(script, place)
     return first === undefined ? undefined : first === place ? ', as above' : `, as in step ${first}`
   }
   const ops = (
     same === undefined
-      ? step.run.flatMap(op => opLines(op, step, width, where))
+      ? step.run.flatMap(op => opLines(op, step, width, findReference))
       : [`the same commands as step ${same}, on ${hosts}`]
-  ).map(line => paint.dim(margin + (beside.length === 0 ? line : onAny(report, step, line))))
+  ).map(line => paint.dim(margin + (others.length === 0 ? line : onAny(report, step, line))))
   return [
     ...titleLines.map(line =>
       step.risk === 'irreversible' ? paint.red(line) : will === 'run' ? paint.green(line) : line,
@@ -400,17 +397,17 @@ function diffLines(diff: string, margin: string, paint: Paint): readonly string[
     )
 }
 
-/** @param where a script was written out already; without it all are */
+/** @param findReference returns a reference to an earlier printout of a script, or undefined to print it in full */
 function opLines(
   op: Op,
   step: Step,
   width: number,
-  where: (script: string) => string | undefined = () => undefined,
+  findReference: (script: string) => string | undefined = () => undefined,
 ): readonly string[] {
   const on =
     !('await' in op || 'ask' in op) && op.on !== undefined && op.on !== step.host ? `(on ${op.on}) ` : ''
   const shown = on + showOp(op)
-  return 'exec' in op ? wrapCommand(foldScripts(shown, where), width) : wrap(shown, width, '  ')
+  return 'exec' in op ? wrapCommand(foldScripts(shown, findReference), width) : wrap(shown, width, '  ')
 }
 
 function indent(line: string): string {

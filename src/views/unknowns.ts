@@ -3,26 +3,25 @@ import { type Paint, table, wrap } from './layout.ts'
 import { placeOf } from './places.ts'
 import type { PlanReport } from './text.ts'
 
-/** What is known only later, with the step that makes it known. */
+/** Lists the values that are only known at run time, each with the step that produces it. */
 export function unknownsOf({ plan, outlooks }: PlanReport): readonly Unknown[] {
   return unknowns(plan, outlooks)
 }
 
-/** 'after step 9', 'while step 35 runs' */
 export function whenKnown({ plan }: PlanReport, { step, when }: Unknown): string {
   const number = placeOf(plan, step)
   return when === 'after' ? `after step ${number}` : `while step ${number} runs`
 }
 
-/** `docker.jointoken@m1 token`: as it stands in the commands, where it is written `fact://…/token`. */
+/** Returns a name such as `docker.jointoken@m1 token`, which commands show as `fact://…/token`. */
 export function nameOf({ fact, host, pick }: Unknown): string {
   return `${fact}@${host} ${pick}`
 }
 
 export function unknownLines(report: PlanReport, paint: Paint): readonly string[] {
-  const found = unknownsOf(report)
-  if (found.length === 0) return []
-  const rows = found.map(one => [`  ${nameOf(one)}`, whenKnown(report, one), one.step])
+  const values = unknownsOf(report)
+  if (values.length === 0) return []
+  const rows = values.map(unknown => [`  ${nameOf(unknown)}`, whenKnown(report, unknown), unknown.step])
   const lines = table(rows)
   const shown = lines.every(line => line.length <= paint.columns)
     ? lines
@@ -30,7 +29,7 @@ export function unknownLines(report: PlanReport, paint: Paint): readonly string[
   return [
     '',
     ...wrap(
-      `Known only later (${found.length}): asked just before use, and never stored`,
+      `Known only later (${values.length}): asked just before use, and never stored`,
       paint.columns,
       '  ',
     ).map(paint.bold),

@@ -1,19 +1,19 @@
 import type { Event } from '../run/event.ts'
 
 /**
- * Something that shows a run while it goes. It is fed with events in their order and with the time some ten times a
- * second, and can change nothing: it schedules nothing, owns no signal and reads no clock.
+ * Displays a run while it executes. A view receives events in order and a clock tick about ten times per second. It is
+ * passive: it schedules nothing, handles no signals and reads no clock.
  */
 export interface View {
   show(event: Event): void
-  /** @param nowMs milliseconds since 1970, on the clock that `event.at` is of */
+  /** @param nowMs milliseconds since the epoch, from the same clock as `event.at` */
   tick(nowMs: number): void
-  /** A message of ours while the run goes on, one line. */
+  /** Shows a one-line notice during the run. */
   say(text: string): void
-  /** Gives the terminal back at once: for a question, or an end that cannot wait. */
+  /** Releases the terminal immediately, for a prompt or an abrupt exit. */
   drop(): void
-  /** Takes it again after `drop`. */
+  /** Takes over the terminal again after `drop`. */
   take(): void
-  /** The last picture stays; the terminal is as it was. May be called twice. */
+  /** Leaves the last frame on screen and restores the terminal. Safe to call twice. */
   end(): Promise<void>
 }

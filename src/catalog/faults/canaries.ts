@@ -73,5 +73,8 @@ function read({ code, stdout, stderr }: Exit): CanarySeen {
   if (code === 0) return { ok: true, ...(digest !== undefined && { digest }) }
   if (code === 3 && stdout.includes('absent')) return { ok: false, detail: 'absent' }
   const lastErrorLine = stderr.trim().split('\n').at(-1) ?? ''
-  return { ok: false, detail: lastErrorLine === '' ? `exit ${String(code ?? 'unknown')}` : lastErrorLine.slice(0, 200) }
+  return {
+    ok: false,
+    detail: lastErrorLine === '' ? `exit ${String(code ?? 'unknown')}` : lastErrorLine.slice(0, 200),
+  }
 }

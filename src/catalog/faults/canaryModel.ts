@@ -54,7 +54,10 @@ function answer(estate: Estate, { verb, registry, repository, what, digest, conf
       const replicaHost = dtr.members[replicaId]?.host ?? ''
       if (osOf(estate, replicaHost).freeDiskMb < FULL_BELOW_MB) return exit(22, '', 'status 500\n')
       const pushedDigest = `sha256:${createHash('sha256').update(`${repository}:${what}`).digest('hex')}`
-      dtr.tags[`${repository}:${what}`] = { digest: pushedDigest, stores: [storeName(estate, dtr, replicaId)] }
+      dtr.tags[`${repository}:${what}`] = {
+        digest: pushedDigest,
+        stores: [storeName(estate, dtr, replicaId)],
+      }
       return exit(0, `digest ${pushedDigest}\n`)
     }
     case 'pull': {

@@ -12,12 +12,20 @@ export const TAKES_MS = 200
  * Returns the first healthy host to which a load balancer routes in this pool. Without load balancers, returns the
  * first healthy host.
  */
-export function memberReached(estate: Estate, pool: string, healthyHosts: readonly string[]): string | undefined {
+export function memberReached(
+  estate: Estate,
+  pool: string,
+  healthyHosts: readonly string[],
+): string | undefined {
   const balancers = Object.keys(estate.hosts).filter(host => peekBalancer(estate, host) !== undefined)
   if (balancers.length === 0) return healthyHosts[0]
   for (const lb of reached(estate, balancers)) {
     const balancer = peekBalancer(estate, lb)
-    if (!balancer || estate.hosts[lb]?.up !== true || osOf(estate, lb).services[balancer.kind]?.active !== true)
+    if (
+      !balancer ||
+      estate.hosts[lb]?.up !== true ||
+      osOf(estate, lb).services[balancer.kind]?.active !== true
+    )
       continue
     if (checksAreBroken(estate, lb)) continue
     const isUp = (host: string): boolean =>

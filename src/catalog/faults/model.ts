@@ -52,7 +52,8 @@ function ring(estate: Estate): void {
 
 function look(estate: Estate, host: string): Exit {
   const lines = Object.entries(faultsOf(estate, host)).map(
-    ([id, fault]) => `${id} ${fault.state}${fault.by === undefined ? '' : ` ${fault.by}`}${fault.off ? ' off' : ''}\n`,
+    ([id, fault]) =>
+      `${id} ${fault.state}${fault.by === undefined ? '' : ` ${fault.by}`}${fault.off ? ' off' : ''}\n`,
   )
   return exit(0, `${lines.join('')}end\n`)
 }
@@ -156,7 +157,9 @@ function apply(estate: Estate, host: string, kind: string, args: readonly string
       fellSilent(estate, host)
       // UCP's data lives on the managers, so losing the last manager loses UCP.
       const { ucp } = estate.shared
-      const hasManager = Object.keys(estate.hosts).some(other => nodeOf(estate, other)?.node.role === 'manager')
+      const hasManager = Object.keys(estate.hosts).some(
+        other => nodeOf(estate, other)?.node.role === 'manager',
+      )
       if (hasManager || ucp === undefined) return [before as unknown as MutableJson]
       Reflect.deleteProperty(estate.shared, 'ucp')
       return [before as unknown as MutableJson, ucp]
@@ -290,7 +293,8 @@ function fellSilent(estate: Estate, host: string): void {
 function wakeUp(estate: Estate, host: string, names?: ReadonlySet<string>): void {
   for (const [name, container] of Object.entries(peekEngine(estate, host).containers)) {
     // Skip named containers that already run. On an engine restart, skip containers that have exited.
-    if (names === undefined ? container.exitCode !== null : container.exitCode === null || !names.has(name)) continue
+    if (names === undefined ? container.exitCode !== null : container.exitCode === null || !names.has(name))
+      continue
     container.exitCode = null
     container.startsMs = estate.clockMs
     if (container.healthyMs !== null) container.healthyMs = estate.clockMs + 20_000

@@ -31,7 +31,8 @@ function answer(
   const member = frontOf(estate)
   if (member === undefined) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
   const registryConfig = runningOn(estate, member)?.[paths.config] ?? ''
-  if (registryConfig.includes('\nauth:\n') && !config.startsWith('user = ')) return exit(22, '', 'status 401\n')
+  if (registryConfig.includes('\nauth:\n') && !config.startsWith('user = '))
+    return exit(22, '', 'status 401\n')
   const name = storeName(estate, member, registryConfig)
   const store = storeOf(estate, name)
   const markerTag = `${repository.split('/')[0] ?? ''}/${target}:made`
@@ -41,7 +42,8 @@ function answer(
     keepStore(estate, name, { ...store, files: { ...store.files, [tag]: pushedDigest } })
     return exit(0, `digest ${pushedDigest}\n`)
   }
-  const reportPresence = (exists: boolean): Exit => (exists ? exit(0, `digest ${digest || target}\n`) : exit(3, 'absent\n'))
+  const reportPresence = (exists: boolean): Exit =>
+    exists ? exit(0, `digest ${digest || target}\n`) : exit(3, 'absent\n')
   switch (verb) {
     case 'push':
       return push(`${repository}:${target}`)

@@ -48,7 +48,7 @@ export const drillPages: readonly RulePage[] = [
     code: 'RB0956',
     severity: 'warning',
     title: 'The canaries (test clients) run on a host that the drill breaks',
-    why: "A failed request may then be caused by the broken client host instead of the registry, so the measured outage would be too long.",
+    why: 'A failed request may then be caused by the broken client host instead of the registry, so the measured outage would be too long.',
     fix: "Name another host as 'canaries.from'.",
   },
   {

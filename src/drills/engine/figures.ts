@@ -156,7 +156,8 @@ function serviceFigures(
   const brokeAgain = after.some(attempt => isLater(attempt) && attempt.ok === false)
   // Push and metadata run rarely, so one success counts as healthy (see watch.ts) and the drill may end after it.
   const minSuccesses = service === 'pull' ? goodRun : 1
-  const isRun = (attempts: readonly Try[]): boolean => attempts.length >= minSuccesses && attempts.every(attempt => attempt.ok)
+  const isRun = (attempts: readonly Try[]): boolean =>
+    attempts.length >= minSuccesses && attempts.every(attempt => attempt.ok)
   const back = after.findIndex(
     (attempt, i) => i > first && (!brokeAgain || isLater(attempt)) && isRun(after.slice(i, i + goodRun)),
   )
@@ -241,7 +242,8 @@ function lossOf(
   if (faultAt === undefined || before.length === 0) return { ...counts, rpoSeconds: null }
   const firstBad = before.findIndex(write => isPresent(write.tag) !== true)
   if (firstBad === -1) return { ...counts, rpoSeconds: 0 }
-  if (before.slice(firstBad).every(write => isPresent(write.tag) === null)) return { ...counts, rpoSeconds: null }
+  if (before.slice(firstBad).every(write => isPresent(write.tag) === null))
+    return { ...counts, rpoSeconds: null }
   const newest = before[firstBad - 1]
   return newest === undefined
     ? { ...counts, rpoSeconds: between(before[0]?.at, faultAt), atLeast: true }
@@ -282,7 +284,12 @@ export function verdicts(figures: DrillFigures, { objectives }: Drill): readonly
   return [
     ...Object.entries(rtoSeconds).map(([service, target]) => {
       const metrics = figures.services.find(entry => entry.service === service)
-      return verdict(`RTO ${service}`, target, metrics?.rtoSeconds ?? null, metrics?.firstFailedAt !== undefined)
+      return verdict(
+        `RTO ${service}`,
+        target,
+        metrics?.rtoSeconds ?? null,
+        metrics?.firstFailedAt !== undefined,
+      )
     }),
     ...(redundancySeconds === undefined
       ? []

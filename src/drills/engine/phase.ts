@@ -25,7 +25,12 @@ export async function playPhase(phase: Phase, context: Parts): Promise<void> {
         record({ kind: 'detected', by, detail: words(answer) })
         return
       }
-      const wasDetected = await until(() => watch.trouble() !== undefined, phase.timeoutSeconds, world, signal)
+      const wasDetected = await until(
+        () => watch.trouble() !== undefined,
+        phase.timeoutSeconds,
+        world,
+        signal,
+      )
       if (!wasDetected) throw new PhaseEnd('failed', `nothing was noticed within ${phase.timeoutSeconds} s`)
       record({ kind: 'detected', by: 'monitor', detail: watch.trouble() ?? '' })
       return
@@ -152,7 +157,10 @@ async function undoOnly(hosts: readonly HostName[], name: string, context: Parts
   await undoAll(context, name, isSelected)
   const remaining = context.state().faults.filter(active => isSelected(active.host))
   if (remaining.length > 0)
-    throw new PhaseEnd('failed', `not undone: ${remaining.map(active => `${active.fault} on ${active.host}`).join(', ')}`)
+    throw new PhaseEnd(
+      'failed',
+      `not undone: ${remaining.map(active => `${active.fault} on ${active.host}`).join(', ')}`,
+    )
 }
 
 /** Faults on unreachable hosts are left to the undo timers on those hosts. */

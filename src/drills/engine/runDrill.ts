@@ -92,29 +92,31 @@ export async function runDrill(stage: DrillStage): Promise<DrillOutcome> {
   let pendingChecks: Promise<void> | undefined
   const parts = { stage, events, record, emit, state, signal: stopSignal, watch }
   try {
-await prepareCanaries(canaryContext, before.next.pull)
+    await prepareCanaries(canaryContext, before.next.pull)
     canaries = startCanaries(canaryContext, before, fail)
     pendingChecks = monitorUntilOver().catch(fail)
-if (before.done.size === 0 && !hasStartedFault(stage)) await requireGuards(parts)
-for (const phase of drill.mode === 'readiness' ? [] : drill.phases) {
-if (state().done.has(phase.id)) continue
-isInjecting = phase.kind === 'fault'
-if (isInjecting) await watch.look()
-record({ kind: 'phase-started', phase: phase.id, title: phase.title })
-try {
-await playPhase(phase, parts)
-} catch (error) {
-if (!(error instanceof PhaseEnd) && !(error instanceof Unanswered)) throw error
-const ended = error instanceof PhaseEnd ? error.outcome : 'stopped'
-record({ kind: 'phase-ended', phase: phase.id, outcome: ended, detail: error.message })
-if (ended === 'failed' && missesLoss(phase, events)) abort('its faults were undone before the recovery', '')
-throw error
-}
-record({ kind: 'phase-ended', phase: phase.id, outcome: 'done' })
-// Check the cluster in the background, because waiting for dead hosts would delay the recovery.
-pendingChecks = Promise.all([pendingChecks, watch.look()]).then(() => undefined, fail)
-if (phase.checkpoint !== undefined) record({ kind: 'checkpoint', phase: phase.id, name: phase.checkpoint })
-}
+    if (before.done.size === 0 && !hasStartedFault(stage)) await requireGuards(parts)
+    for (const phase of drill.mode === 'readiness' ? [] : drill.phases) {
+      if (state().done.has(phase.id)) continue
+      isInjecting = phase.kind === 'fault'
+      if (isInjecting) await watch.look()
+      record({ kind: 'phase-started', phase: phase.id, title: phase.title })
+      try {
+        await playPhase(phase, parts)
+      } catch (error) {
+        if (!(error instanceof PhaseEnd) && !(error instanceof Unanswered)) throw error
+        const ended = error instanceof PhaseEnd ? error.outcome : 'stopped'
+        record({ kind: 'phase-ended', phase: phase.id, outcome: ended, detail: error.message })
+        if (ended === 'failed' && missesLoss(phase, events))
+          abort('its faults were undone before the recovery', '')
+        throw error
+      }
+      record({ kind: 'phase-ended', phase: phase.id, outcome: 'done' })
+      // Check the cluster in the background, because waiting for dead hosts would delay the recovery.
+      pendingChecks = Promise.all([pendingChecks, watch.look()]).then(() => undefined, fail)
+      if (phase.checkpoint !== undefined)
+        record({ kind: 'checkpoint', phase: phase.id, name: phase.checkpoint })
+    }
     if (state().faults.length > 0) await undoAll(parts, 'end')
     await watch.look()
     // Stop the test clients first, so that the list of writes to verify is complete.
@@ -124,7 +126,8 @@ if (phase.checkpoint !== undefined) record({ kind: 'checkpoint', phase: phase.id
     if (!(error instanceof PhaseEnd) && !(error instanceof Unanswered)) throw error
     outcome = abortReason !== undefined ? 'aborted' : error instanceof PhaseEnd ? error.outcome : 'stopped'
     detail = abortReason ?? error.message
-    if (abortReason !== undefined && !stage.signal.aborted) await undoAll({ ...parts, signal: stage.signal }, 'abort')
+    if (abortReason !== undefined && !stage.signal.aborted)
+      await undoAll({ ...parts, signal: stage.signal }, 'abort')
   } finally {
     over = true
     await canaries?.stop()
@@ -136,15 +139,19 @@ if (phase.checkpoint !== undefined) record({ kind: 'checkpoint', phase: phase.id
 }
 
 async function prepareCanaries(context: CanaryContext, sequence: number): Promise<void> {
-for (let attempt = 0; attempt < 3; attempt += 1) {
-const job = `${context.id}.canary-prepare.${attempt}.${sequence}`
-if ((await tryOnce(context.canaries.prepare, context, job))?.ok === true) return
-}
+  for (let attempt = 0; attempt < 3; attempt += 1) {
+    const job = `${context.id}.canary-prepare.${attempt}.${sequence}`
+    if ((await tryOnce(context.canaries.prepare, context, job))?.ok === true) return
+  }
 }
 
 /** True if a fault command was already sent. Preconditions are then skipped, as the fault may be why they fail. */
 function hasStartedFault({ id, drill, past }: DrillStage): boolean {
-return drill.phases.some(phase => phase.kind === 'fault' && eventsOfRun(past, `${id}.${phase.id}`).some(event => event.kind === 'op-started'))
+  return drill.phases.some(
+    phase =>
+      phase.kind === 'fault' &&
+      eventsOfRun(past, `${id}.${phase.id}`).some(event => event.kind === 'op-started'),
+  )
 }
 
 /**
@@ -175,7 +182,8 @@ async function requireGuards({ stage, record, watch, signal }: Parts): Promise<v
           : [false, 'a service fails before anything is broken']
         : guard === 'quorums-full'
           ? [
-              watch.groupsAreFull() && Object.values(watch.groups()).every(group => group.up === group.members),
+              watch.groupsAreFull() &&
+                Object.values(watch.groups()).every(group => group.up === group.members),
               groupWords(watch.groups()),
             ]
           : guard === 'business-hours'

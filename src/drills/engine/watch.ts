@@ -75,7 +75,10 @@ export function createWatch(context: WatchContext): Watch {
   return {
     async look() {
       const activeFaults = faults()
-      const asked = [...refs, ...[...new Set(activeFaults.map(active => active.host))].map(host => ({ fact: FAULTS, host }))]
+      const asked = [
+        ...refs,
+        ...[...new Set(activeFaults.map(active => active.host))].map(host => ({ fact: FAULTS, host })),
+      ]
       const { facts } = await observe(asked, world, sessions)
       // If no host answered, the counts are unknown rather than zero.
       if (refs.some(ref => facts.has(factKey(ref)))) {
@@ -109,7 +112,8 @@ export function createWatch(context: WatchContext): Watch {
         successStreaks.set(event.service, event.ok ? (successStreaks.get(event.service) ?? 0) + 1 : 0)
         if (event.ok) failing.delete(event.service)
         else if (!failing.has(event.service)) failing.set(event.service, nowMs)
-        if (!event.ok && isFaultInjected) trouble ??= `${event.service} fails: ${event.detail ?? 'no reason given'}`
+        if (!event.ok && isFaultInjected)
+          trouble ??= `${event.service} fails: ${event.detail ?? 'no reason given'}`
       }
       if (event.kind === 'quorums' && isFaultInjected)
         for (const [name, { up, members }] of Object.entries(event.groups)) {

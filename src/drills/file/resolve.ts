@@ -30,16 +30,22 @@ export function resolveDrill(
   recipes: readonly string[],
 ): { readonly drill: Drill; readonly findings: readonly Finding[] } {
   const findings: Finding[] = []
-const report: ReportError = (code, path, message, help) => void findings.push({ code, severity: 'error', path, message, help })
-const hostsOf: SelectHosts = (selector, path) => {
-if (selector === undefined) return []
-checkSelectorNames(selector, path, topology, report)
-const selected = matchHosts(selector, topology)
-if (selected.length === 0 && !findings.some(finding => finding.path.join('.').startsWith(path.join('.'))))
-report('RB0953', path, 'no host matches this selection', 'name a host, or a role and a site that have hosts in common')
-return selected
-}
-const phases = phasesOf(file, hostsOf, recipes, report)
+  const report: ReportError = (code, path, message, help) =>
+    void findings.push({ code, severity: 'error', path, message, help })
+  const hostsOf: SelectHosts = (selector, path) => {
+    if (selector === undefined) return []
+    checkSelectorNames(selector, path, topology, report)
+    const selected = matchHosts(selector, topology)
+    if (selected.length === 0 && !findings.some(finding => finding.path.join('.').startsWith(path.join('.'))))
+      report(
+        'RB0953',
+        path,
+        'no host matches this selection',
+        'name a host, or a role and a site that have hosts in common',
+      )
+    return selected
+  }
+  const phases = phasesOf(file, hostsOf, recipes, report)
   const { canaries = {}, objectives = {}, guards = {}, roles = {} } = file
   const from = canaries.from ?? clientOf(topology, phases)
   if (topology.hosts[from] === undefined)
@@ -83,7 +89,7 @@ const phases = phasesOf(file, hostsOf, recipes, report)
     roles: people,
     excluded,
     require: guards.require ?? ['quorums-full', 'canaries-good'],
-abortWhen: resolveAbortRules(guards, report),
+    abortWhen: resolveAbortRules(guards, report),
     maxDurationSeconds: seconds(guards.maxDuration ?? '8h'),
     canaries: {
       from,
@@ -99,36 +105,49 @@ abortWhen: resolveAbortRules(guards, report),
   return { drill, findings }
 }
 
-function resolveAbortRules({ abortWhen = [] }: NonNullable<DrillFile['guards']>, report: ReportError): readonly AbortRule[] {
-return abortWhen.map((rule, i) => {
-if ((rule.quorum === undefined) === (rule.canary === undefined))
-report('RB0958', ['guards', 'abortWhen', i], 'an abortWhen rule must name either a quorum or a canary', 'as in { canary: pull, for: 10m } or { quorum: swarm raft, below: 2 }')
-return {
-...(rule.quorum !== undefined && { quorum: rule.quorum, below: rule.below ?? 1 }),
-...(rule.canary !== undefined && { canary: rule.canary }),
-forSeconds: seconds(rule.for ?? '60s'),
-}
-})
+function resolveAbortRules(
+  { abortWhen = [] }: NonNullable<DrillFile['guards']>,
+  report: ReportError,
+): readonly AbortRule[] {
+  return abortWhen.map((rule, i) => {
+    if ((rule.quorum === undefined) === (rule.canary === undefined))
+      report(
+        'RB0958',
+        ['guards', 'abortWhen', i],
+        'an abortWhen rule must name either a quorum or a canary',
+        'as in { canary: pull, for: 10m } or { quorum: swarm raft, below: 2 }',
+      )
+    return {
+      ...(rule.quorum !== undefined && { quorum: rule.quorum, below: rule.below ?? 1 }),
+      ...(rule.canary !== undefined && { canary: rule.canary }),
+      forSeconds: seconds(rule.for ?? '60s'),
+    }
+  })
 }
 
 function checkSelectorNames(selector: Hosts, path: Path, topology: Topology, report: ReportError): void {
-const check = (code: string, key: string, noun: string, name: string | undefined, known: string[]) => {
-if (name === undefined || known.includes(name)) return
-const message = `'${name}' is not a ${noun} of ${topology.name}`
-report(code, [...path, key], message, suggestion(name, known, `${noun}s`))
-}
-const hosts = Object.keys(topology.hosts)
-const sites = [...new Set(Object.values(topology.hosts).flatMap(host => host.site ?? []))]
-check('RB0950', 'host', 'host', selector.host, hosts)
-for (const name of selector.hosts ?? []) check('RB0950', 'hosts', 'host', name, hosts)
-check('RB0951', 'role', 'role', selector.role, Object.keys(topology.roles))
-check('RB0952', 'site', 'site', selector.site, sites)
+  const check = (code: string, key: string, noun: string, name: string | undefined, known: string[]) => {
+    if (name === undefined || known.includes(name)) return
+    const message = `'${name}' is not a ${noun} of ${topology.name}`
+    report(code, [...path, key], message, suggestion(name, known, `${noun}s`))
+  }
+  const hosts = Object.keys(topology.hosts)
+  const sites = [...new Set(Object.values(topology.hosts).flatMap(host => host.site ?? []))]
+  check('RB0950', 'host', 'host', selector.host, hosts)
+  for (const name of selector.hosts ?? []) check('RB0950', 'hosts', 'host', name, hosts)
+  check('RB0951', 'role', 'role', selector.role, Object.keys(topology.roles))
+  check('RB0952', 'site', 'site', selector.site, sites)
 }
 
 function matchHosts({ host, hosts = [], role, site, last }: Hosts, topology: Topology): readonly HostName[] {
-const named = host === undefined ? hosts : [host, ...hosts]
-const matching = Object.keys(topology.hosts).filter(name => (named.length === 0 || named.includes(name)) && (role === undefined || topology.roles[role]?.includes(name) === true) && (site === undefined || topology.hosts[name]?.site === site))
-return last === undefined ? matching : matching.slice(-last)
+  const named = host === undefined ? hosts : [host, ...hosts]
+  const matching = Object.keys(topology.hosts).filter(
+    name =>
+      (named.length === 0 || named.includes(name)) &&
+      (role === undefined || topology.roles[role]?.includes(name) === true) &&
+      (site === undefined || topology.hosts[name]?.site === site),
+  )
+  return last === undefined ? matching : matching.slice(-last)
 }
 
 function secondsOfAll(texts: { readonly [name: string]: string | undefined }): {
@@ -150,7 +169,9 @@ function clientOf({ ucp, docker, registry, hosts }: Topology, phases: readonly P
 
 function phasesOf(
   file: DrillFile,
-hostsOf: SelectHosts, recipes: readonly string[], report: ReportError,
+  hostsOf: SelectHosts,
+  recipes: readonly string[],
+  report: ReportError,
 ): readonly Phase[] {
   const used = new Map<string, number>()
   return file.phases.map((entry, i): Phase => {
@@ -242,11 +263,7 @@ const titles: { readonly [kind in keyof PhaseFile]-?: string } = {
   manual: 'A person does something',
 }
 
-function faultOf(
-  fault: Fault,
-  path: Path,
-hostsOf: SelectHosts, report: ReportError,
-): FaultSpec {
+function faultOf(fault: Fault, path: Path, hostsOf: SelectHosts, report: ReportError): FaultSpec {
   const needsPeers = fault.do === 'partition' && fault.from === undefined
   if (needsPeers)
     report(

@@ -38,7 +38,8 @@ export function drillChaos(report: DrillReport, events: readonly Event[]): strin
   }
   const { faultAt } = report.figures
   const before = buildSteadyState(tries.filter(attempt => faultAt === undefined || attempt.at <= faultAt))
-  const after = faultAt === undefined ? undefined : buildSteadyState(tries.filter(attempt => attempt.at > faultAt))
+  const after =
+    faultAt === undefined ? undefined : buildSteadyState(tries.filter(attempt => attempt.at > faultAt))
   const journal = {
     'chaoslib-version': `runbook ${report.tool}`,
     experiment: {

@@ -34,7 +34,10 @@ export function timelineChart(report: DrillReport): string {
   const bars = rows.map((phase, i) => {
     const y = top + i * 24
     const x = scale.x(phase.startedAt ?? '')
-    const width = Math.max(3, ((phase.seconds ?? 0) * 1000 * (WIDTH - LEFT - RIGHT)) / (scale.to - scale.from))
+    const width = Math.max(
+      3,
+      ((phase.seconds ?? 0) * 1000 * (WIDTH - LEFT - RIGHT)) / (scale.to - scale.from),
+    )
     const kind = phase.outcome !== 'done' ? 'bad' : phase.kind === 'fault' ? 'warn' : 'move'
     const label = phase.seconds === undefined ? '' : duration(phase.seconds)
     const inside = x + width + 70 < WIDTH
@@ -99,7 +102,8 @@ export function quorumChart(report: DrillReport, events: readonly Event[]): stri
     for (const snapshot of snapshots) {
       const up = snapshot.groups[name]?.up
       if (up === undefined) continue
-      path += path === '' ? `M${n(scale.x(snapshot.at))} ${n(y(up))}` : `H${n(scale.x(snapshot.at))}V${n(y(up))}`
+      path +=
+        path === '' ? `M${n(scale.x(snapshot.at))} ${n(y(up))}` : `H${n(scale.x(snapshot.at))}V${n(y(up))}`
       last = `${up}/${snapshot.groups[name]?.members ?? 0}`
     }
     const lowest = Math.min(...snapshots.flatMap(snapshot => snapshot.groups[name]?.up ?? []))

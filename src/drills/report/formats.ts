@@ -9,7 +9,11 @@ export function drillText(given: DrillReport, paint: Paint): string {
   const labelWidth = Math.max(...report.objectives.map(result => result.objective.length), 14)
   const objectives = report.objectives.map(result => {
     const line = `  ${result.objective.padEnd(labelWidth)}  ${metWords(result.met).padEnd(8)}  ${time(result.seconds)} of ${time(result.targetSeconds)}`
-    return result.met === true ? paint.green(line) : result.met === false ? paint.red(line) : paint.yellow(line)
+    return result.met === true
+      ? paint.green(line)
+      : result.met === false
+        ? paint.red(line)
+        : paint.yellow(line)
   })
   const figures = figureRows(report).map(
     ([name, value, words]) => `  ${name.padEnd(labelWidth)}  ${value.padEnd(14)}  ${words}`,
@@ -105,5 +109,5 @@ function cell(value: string | number | boolean | null): string {
 }
 
 function xml(text: string): string {
-return escapeMarkup(text.replaceAll(/[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD]/g, ''))
+  return escapeMarkup(text.replaceAll(/[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD]/g, ''))
 }

@@ -1,7 +1,22 @@
 import type { Event } from '../../run/event.ts'
 import { canaryChart, quorumChart, timelineChart, topologyChart } from './charts.ts'
 import type { DrillReport } from './report.ts'
-import { buildFaultTable, buildGroupTable, buildGuardTable, buildPhaseCells, buildStepTable, exercise, figureRows, formatAnswer, metWords, moments, originRows, resultWords, shortcomingTable, time } from './words.ts'
+import {
+  buildFaultTable,
+  buildGroupTable,
+  buildGuardTable,
+  buildPhaseCells,
+  buildStepTable,
+  exercise,
+  figureRows,
+  formatAnswer,
+  metWords,
+  moments,
+  originRows,
+  resultWords,
+  shortcomingTable,
+  time,
+} from './words.ts'
 import { escapeMarkup, renderHtmlTable } from '../../views/markup.ts'
 import { duration } from '../../views/layout.ts'
 
@@ -16,7 +31,10 @@ export function drillHtml(report: DrillReport, events: readonly Event[]): string
     section('Figures', table(['', '', ''], figureRows(report))),
     section('Where', topologyChart(report)),
     section('Phases', phases(report)),
-    section('Steps', report.phases.some(phase => phase.steps.length > 0) ? table(...buildStepTable(report)) : ''),
+    section(
+      'Steps',
+      report.phases.some(phase => phase.steps.length > 0) ? table(...buildStepTable(report)) : '',
+    ),
     section('Faults', report.faults.length === 0 ? '' : table(...buildFaultTable(report, 'not known'))),
     section('Before and after', groups(report)),
     section('Findings', list(report.findings)),
@@ -80,26 +98,30 @@ function objectives(report: DrillReport): string {
 function momentTable(report: DrillReport): string {
   return table(
     ['', 'what', 'when (UTC)'],
-    moments(report).map(milestone => [milestone.name, milestone.what, milestone.at.replace('T', ' ').replace('Z', '')]),
+    moments(report).map(milestone => [
+      milestone.name,
+      milestone.what,
+      milestone.at.replace('T', ' ').replace('Z', ''),
+    ]),
   )
 }
 
 function phases(report: DrillReport): string {
   return table(
     ['phase', 'what', 'planned', 'took', 'outcome', 'who and what', 'checkpoint'],
-report.phases.map(phase => [
-...buildPhaseCells(phase),
-`${phase.outcome}${phase.detail === undefined ? '' : `: ${phase.detail}`}`,
-[phase.by, formatAnswer(phase.answer)].filter(part => part !== undefined && part !== '').join(': '),
-phase.checkpoint ?? '',
-]),
-)
+    report.phases.map(phase => [
+      ...buildPhaseCells(phase),
+      `${phase.outcome}${phase.detail === undefined ? '' : `: ${phase.detail}`}`,
+      [phase.by, formatAnswer(phase.answer)].filter(part => part !== undefined && part !== '').join(': '),
+      phase.checkpoint ?? '',
+    ]),
+  )
 }
 
 function groups(report: DrillReport): string {
-if (Object.keys(report.groups.before).length === 0) return ''
-const guards = report.guards.length === 0 ? '' : table(...buildGuardTable(report, 'no'))
-return `${table(...buildGroupTable(report))}${guards}`
+  if (Object.keys(report.groups.before).length === 0) return ''
+  const guards = report.guards.length === 0 ? '' : table(...buildGuardTable(report, 'no'))
+  return `${table(...buildGroupTable(report))}${guards}`
 }
 
 function controls(report: DrillReport): string {
@@ -148,7 +170,10 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
 
 /** The cells of `rows` must already be escaped. */
 function raw(head: readonly string[], rows: readonly (readonly string[])[]): string {
-return renderHtmlTable(head.map(escapeMarkup), rows.map(row => row.map(whole)))
+  return renderHtmlTable(
+    head.map(escapeMarkup),
+    rows.map(row => row.map(whole)),
+  )
 }
 
 function whole(cell: string): string {

@@ -61,10 +61,10 @@ export function drillLines(write: (text: string) => void): (event: Event) => voi
         return
       }
       case 'quorums': {
-const counts = groupWords(event.groups)
-if (counts === groups) return
-groups = counts
-return line(event, `   ${counts}`)
+        const counts = groupWords(event.groups)
+        if (counts === groups) return
+        groups = counts
+        return line(event, `   ${counts}`)
       }
       case 'detected':
         return line(event, `   noticed by ${event.by}: ${event.detail}`)

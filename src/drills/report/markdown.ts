@@ -1,5 +1,20 @@
 import type { DrillReport } from './report.ts'
-import { buildFaultTable, buildGroupTable, buildGuardTable, buildPhaseCells, buildStepTable, exercise, figureRows, formatAnswer, metWords, moments, originRows, resultWords, shortcomingTable, time } from './words.ts'
+import {
+  buildFaultTable,
+  buildGroupTable,
+  buildGuardTable,
+  buildPhaseCells,
+  buildStepTable,
+  exercise,
+  figureRows,
+  formatAnswer,
+  metWords,
+  moments,
+  originRows,
+  resultWords,
+  shortcomingTable,
+  time,
+} from './words.ts'
 import { renderMarkdownTable } from '../../views/markup.ts'
 import { duration } from '../../views/layout.ts'
 
@@ -12,7 +27,7 @@ export function drillMarkdown(report: DrillReport): string {
   const parts = [
     `# ${text(report.title)}`,
     `**${text(resultWords(report))}** (${exercise[report.mode]})`,
-renderProvenance(report),
+    renderProvenance(report),
     '## Objectives, set beforehand, and what was measured',
     report.objectives.length === 0
       ? 'The drill names none.'
@@ -35,15 +50,20 @@ renderProvenance(report),
     `## Phases${planned > 0 ? ` (planned ${duration(planned)}, took ${duration(sum(report.phases.map(phase => phase.seconds)))})` : ''}`,
     table(
       ['phase', 'what', 'planned', 'took', 'outcome', 'by', 'checkpoint'],
-report.phases.map(phase => [...buildPhaseCells(phase), phase.outcome, [phase.by, formatAnswer(phase.answer)].filter(part => part !== undefined).join(': '), phase.checkpoint ?? '']),
-),
-`## Steps: ${count('executed')} executed, ${count('held already')} held already, ${count('failed')} failed, ${count('not executed')} not executed`,
-table(...buildStepTable(report)),
-'## Faults',
-report.faults.length === 0 ? 'None.' : table(...buildFaultTable(report, 'NOT KNOWN')),
-'## Before and after',
-table(...buildGroupTable(report)),
-...(report.guards.length === 0 ? [] : ['## Guards', table(...buildGuardTable(report, 'NO'))]),
+      report.phases.map(phase => [
+        ...buildPhaseCells(phase),
+        phase.outcome,
+        [phase.by, formatAnswer(phase.answer)].filter(part => part !== undefined).join(': '),
+        phase.checkpoint ?? '',
+      ]),
+    ),
+    `## Steps: ${count('executed')} executed, ${count('held already')} held already, ${count('failed')} failed, ${count('not executed')} not executed`,
+    table(...buildStepTable(report)),
+    '## Faults',
+    report.faults.length === 0 ? 'None.' : table(...buildFaultTable(report, 'NOT KNOWN')),
+    '## Before and after',
+    table(...buildGroupTable(report)),
+    ...(report.guards.length === 0 ? [] : ['## Guards', table(...buildGuardTable(report, 'NO'))]),
     '## Findings',
     report.findings.length === 0 ? 'None.' : report.findings.map(finding => `- ${text(finding)}`).join('\n'),
     ...(report.shortcomings === undefined
@@ -64,14 +84,29 @@ table(...buildGroupTable(report)),
 }
 
 function renderProvenance(report: DrillReport): string {
-const roles = Object.entries(report.roles).map(([role, person]) => `${role}: ${person}`)
-const commit = report.commit === undefined ? '' : `, commit ${report.commit}`
-const rows = [['drill', `${report.name}, ${report.id}`], ['when', `${report.startedAt} to ${report.endedAt}`], ['by', [report.by, ...roles].join(', ')], ...(report.excluded.length > 0 ? [['might not help', report.excluded.join(', ')]] : []), ...(report.owner === undefined ? [] : [['owner', report.owner]]), ...originRows(report), ['drill file', `sha256 ${report.file}`], ['playbook', `sha256 ${report.playbook}${commit}`], ['journal', `sha256 ${report.journal}`], ['tool', `runbook ${report.tool}`], ...(report.previous === undefined ? [] : [['previous', report.previous]])]
-return table(['', ''], rows)
+  const roles = Object.entries(report.roles).map(([role, person]) => `${role}: ${person}`)
+  const commit = report.commit === undefined ? '' : `, commit ${report.commit}`
+  const rows = [
+    ['drill', `${report.name}, ${report.id}`],
+    ['when', `${report.startedAt} to ${report.endedAt}`],
+    ['by', [report.by, ...roles].join(', ')],
+    ...(report.excluded.length > 0 ? [['might not help', report.excluded.join(', ')]] : []),
+    ...(report.owner === undefined ? [] : [['owner', report.owner]]),
+    ...originRows(report),
+    ['drill file', `sha256 ${report.file}`],
+    ['playbook', `sha256 ${report.playbook}${commit}`],
+    ['journal', `sha256 ${report.journal}`],
+    ['tool', `runbook ${report.tool}`],
+    ...(report.previous === undefined ? [] : [['previous', report.previous]]),
+  ]
+  return table(['', ''], rows)
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-return renderMarkdownTable(head.map(text), rows.map(row => row.map(text))).join('\n')
+  return renderMarkdownTable(
+    head.map(text),
+    rows.map(row => row.map(text)),
+  ).join('\n')
 }
 
 /** Escapes text from files and hosts so that it is not interpreted as Markdown. */

@@ -193,7 +193,8 @@ export function drillPlanText(given: DrillPlanReport, paint: Paint): string {
     lines.push(...table([['after', ...names], ...rows]).map(line => `  ${line}`))
   }
   const services = report.expected.services.map(
-    metrics => `${metrics.service} ${metrics.rtoSeconds === 0 ? 'goes on' : `out for ${time(metrics.rtoSeconds)}`}`,
+    metrics =>
+      `${metrics.service} ${metrics.rtoSeconds === 0 ? 'goes on' : `out for ${time(metrics.rtoSeconds)}`}`,
   )
   if (services.length > 0) lines.push('', `On pretended hosts: ${services.join(', ')}`)
   if (report.stopped !== undefined)

@@ -99,35 +99,47 @@ export function originRows({
 type Table = readonly [head: readonly string[], rows: readonly (readonly string[])[]]
 
 export function shortcomingTable(shortcomings: readonly Shortcoming[]): Table {
-return [['what', 'owner', 'due'], shortcomings.map(({ what, owner, due }) => [what, owner, due])]
+  return [['what', 'owner', 'due'], shortcomings.map(({ what, owner, due }) => [what, owner, due])]
 }
 
 const formatElapsed = (seconds: number | undefined): string => (seconds === undefined ? '' : time(seconds))
 
 export function formatAnswer(answer: Json | undefined): string | undefined {
-return answer === undefined || typeof answer === 'string' ? answer : JSON.stringify(answer)
+  return answer === undefined || typeof answer === 'string' ? answer : JSON.stringify(answer)
 }
 
 export function buildPhaseCells({ id, title, plannedSeconds, seconds }: ReportPhase): readonly string[] {
-return [id, title, plannedSeconds === undefined ? '' : duration(plannedSeconds), formatElapsed(seconds)]
+  return [id, title, plannedSeconds === undefined ? '' : duration(plannedSeconds), formatElapsed(seconds)]
 }
 
 export function buildStepTable({ phases }: DrillReport): Table {
-const rows = phases.flatMap(phase => phase.steps.map(step => [phase.id, step.title, step.host, step.state, formatElapsed(step.seconds)]))
-return [['phase', 'step', 'host', 'state', 'took'], rows]
+  const rows = phases.flatMap(phase =>
+    phase.steps.map(step => [phase.id, step.title, step.host, step.state, formatElapsed(step.seconds)]),
+  )
+  return [['phase', 'step', 'host', 'state', 'took'], rows]
 }
 
 export function buildFaultTable({ faults }: DrillReport, unknownLabel: string): Table {
-const rows = faults.map(({ fault, host, on, undone = unknownLabel, by = '' }) => [fault, host, on, undone, by])
-return [['fault', 'host', 'on', 'undone', 'by'], rows]
+  const rows = faults.map(({ fault, host, on, undone = unknownLabel, by = '' }) => [
+    fault,
+    host,
+    on,
+    undone,
+    by,
+  ])
+  return [['fault', 'host', 'on', 'undone', 'by'], rows]
 }
 
 export function buildGroupTable({ groups: { before, after } }: DrillReport): Table {
-const rows = Object.entries(before).map(([name, counts]) => [name, counts, after[name] ?? 'not known'])
-return [['group', 'before', 'after'], rows]
+  const rows = Object.entries(before).map(([name, counts]) => [name, counts, after[name] ?? 'not known'])
+  return [['group', 'before', 'after'], rows]
 }
 
 export function buildGuardTable({ guards }: DrillReport, failedLabel: string): Table {
-const rows = guards.map(({ guard, ok, detail }) => [guard, ok === null ? 'not told' : ok ? 'ok' : failedLabel, detail])
-return [['guard', '', ''], rows]
+  const rows = guards.map(({ guard, ok, detail }) => [
+    guard,
+    ok === null ? 'not told' : ok ? 'ok' : failedLabel,
+    detail,
+  ])
+  return [['guard', '', ''], rows]
 }

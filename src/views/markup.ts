@@ -1,0 +1,26 @@
+type Cells = readonly string[]
+
+/** Escapes text for an HTML or XML element, or for an attribute in double quotes. */
+export function escapeMarkup(text: string): string {
+  return text
+    .replaceAll('&', '&amp;')
+    .replaceAll('<', '&lt;')
+    .replaceAll('>', '&gt;')
+    .replaceAll('"', '&quot;')
+}
+
+/** Renders a scrollable table from cells that are already escaped. A header row with only empty cells is omitted. */
+export function renderHtmlTable(head: Cells, rows: readonly Cells[], className = ''): string {
+  const renderRow = (cells: Cells, tag: string): string =>
+    `<tr>${cells.map(cell => `<${tag}>${cell}</${tag}>`).join('')}</tr>`
+  const attribute = className === '' ? '' : ` class="${className}"`
+  const header = head.every(cell => cell === '') ? '' : `<thead>${renderRow(head, 'th')}</thead>`
+  const body = rows.map(row => renderRow(row, 'td')).join('\n')
+  return `<div class="scroll"><table${attribute}>${header}<tbody>${body}</tbody></table></div>`
+}
+
+/** Returns the lines of a Markdown table. The cells must already be escaped. */
+export function renderMarkdownTable(head: Cells, rows: readonly Cells[]): readonly string[] {
+  const renderRow = (cells: Cells): string => `| ${cells.join(' | ')} |`
+  return [renderRow(head), `|${'---|'.repeat(head.length)}`, ...rows.map(renderRow)]
+}
