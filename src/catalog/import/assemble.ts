@@ -2,16 +2,14 @@ import type { Remark } from '../../playbook/draft.ts'
 import type { HostSpec, Playbook } from '../../playbook/schema.gen.ts'
 import type { Said } from './outcome.ts'
 
-/** What the file refers to: the environment, as Launchpad fills it in, and what public repositories are called. */
 export interface Surroundings {
   readonly env: (name: string) => string | undefined
   readonly publicRepository: (product: 'ucp' | 'dtr', version: string) => string
   readonly head: readonly string[]
 }
 
-/** A host as far as it has been read. */
 export interface ImportedHost {
-  /** Under which it is written; without one it is left out. */
+  /** Generated host name. Hosts without a name are omitted from the playbook. */
   name?: string
   address?: string
   user?: string
@@ -28,12 +26,12 @@ interface Certificates {
   key?: string
 }
 
-/** What has been read so far, to be made a playbook at the end. */
+/** Settings collected from a Launchpad file, from which the playbook is built at the end. */
 export interface Assembly {
   name?: string
   readonly hosts: Map<number, ImportedHost>
   engine?: string
-  /** Folder with archives of images. */
+  /** Folder that contains image archives for offline installation. */
   bundle?: string
   readonly ucp: {
     version?: string
@@ -65,16 +63,17 @@ export interface Assembly {
   readonly around: Surroundings
 }
 
-/** Launchpad finds names out; here the name is written, and has to be the one the machine calls itself by (RB0803). */
+/** Launchpad files contain no host names, so placeholders are generated. The user must replace them (see RB0803). */
 const prefixes: { readonly [role: string]: string } = { manager: 'm', worker: 'w', msr: 'd', dtr: 'd' }
 
-/** The playbook of all that was read, with remarks about what has to be seen to. */
+/** Builds the playbook and adds TODO remarks for everything that the user has to check. */
 export function assemble(assembly: Assembly): Playbook {
-  const { ucp, dtr, remarks, around } = assembly
+  const { ucp, dtr, remarks, around: options } = assembly
   const todo = (path: Remark['path'], text: string): void => void remarks.push({ path, text, todo: true })
   const { hosts, named } = namesOf(assembly)
-  const having = (role: string): string[] => named.filter(one => one.role === role).map(one => one.name)
-  const replicas = [...having('msr'), ...having('dtr')]
+  const hostsWithRole = (role: string): string[] =>
+    named.filter(entry => entry.role === role).map(entry => entry.name)
+  const replicas = [...hostsWithRole('msr'), ...hostsWithRole('dtr')]
   todo(
     ['hosts'],
     'Launchpad finds host names out by itself. Here each host has to be called what `hostname` prints on it: rename these.',
@@ -98,8 +97,14 @@ export function assemble(assembly: Assembly): Playbook {
     todo(['bundle'], 'list what is in this folder: `runbook bundle FILE`, also without internet')
   if (replicas.length > 1 && dtr.nfsUrl === undefined && dtr.path === undefined)
     todo(['storage'], 'several replicas need storage that they share; Launchpad was given none')
-  const own = (product: 'ucp' | 'dtr', given: string | undefined, of: string): { repository?: string } =>
-    given === undefined || given === around.publicRepository(product, of) ? {} : { repository: given }
+  const customRepository = (
+    product: 'ucp' | 'dtr',
+    given: string | undefined,
+    productVersion: string,
+  ): { repository?: string } =>
+    given === undefined || given === options.publicRepository(product, productVersion)
+      ? {}
+      : { repository: given }
   return {
     runbook: 1,
     name: assembly.name === undefined || assembly.name === '' ? 'launchpad' : assembly.name,
@@ -107,9 +112,9 @@ export function assemble(assembly: Assembly): Playbook {
     docker: { version: assembly.engine ?? '20.10' },
     ucp: {
       version,
-      ...own('ucp', ucp.repository, version),
-      managers: having('manager'),
-      ...(having('worker').length > 0 && { workers: having('worker') }),
+      ...customRepository('ucp', ucp.repository, version),
+      managers: hostsWithRole('manager'),
+      ...(hostsWithRole('worker').length > 0 && { workers: hostsWithRole('worker') }),
       adminUsername: ucp.adminUsername ?? 'admin',
       adminPassword: 'env:UCP_ADMIN_PASSWORD',
       ...(ucp.license !== undefined && { license: ucp.license }),
@@ -124,7 +129,7 @@ export function assemble(assembly: Assembly): Playbook {
     ...(replicas.length > 0 && {
       dtr: {
         version: dtrVersion,
-        ...own('dtr', dtr.repository, dtrVersion),
+        ...customRepository('dtr', dtr.repository, dtrVersion),
         externalUrl: urlOf(dtr.externalUrl),
         replicas: replicas.map((host, i) => ({
           host,
@@ -159,12 +164,12 @@ function urlOf(given: string | undefined): string {
   return given.includes('://') ? given : `https://${given}`
 }
 
-/** Hosts under made-up names, in the order of the file, and the bastions that lead to them. */
+/** Names the hosts by role in file order (m1, w1, d1, …) and adds an entry for each bastion. */
 function namesOf({ hosts }: Assembly): {
   readonly hosts: { readonly [name: string]: HostSpec }
   readonly named: readonly { readonly name: string; readonly role: string }[]
 } {
-  const made: { [name: string]: HostSpec } = {}
+  const specs: { [name: string]: HostSpec } = {}
   const named: { name: string; role: string }[] = []
   const bastions = new Map<string, string>()
   const counts = new Map<string, number>()
@@ -182,17 +187,17 @@ function namesOf({ hosts }: Assembly): {
       if (jump === undefined) {
         jump = `bastion${bastions.size + 1}`
         bastions.set(key, jump)
-        made[jump] = specOf({
+        specs[jump] = specOf({
           ...bastion,
           ...(bastion.keyPath !== undefined && { identityFile: bastion.keyPath }),
         })
       }
     }
-    made[name] = { ...specOf(host), ...(jump !== undefined && { jump }) }
+    specs[name] = { ...specOf(host), ...(jump !== undefined && { jump }) }
     host.name = name
     named.push({ name, role: host.role ?? '' })
   }
-  return { hosts: made, named }
+  return { hosts: specs, named }
 }
 
 function specOf({
@@ -202,7 +207,7 @@ function specOf({
   identityFile,
 }: Pick<ImportedHost, 'address' | 'user' | 'port' | 'identityFile'>): HostSpec {
   return {
-    // Refused until somebody writes it: any other address would be taken for one.
+    // An empty address fails validation until the user fills it in. A made-up address would be accepted.
     address: address ?? '',
     ...(user !== undefined && user !== 'root' && { user }),
     ...(user !== undefined && user !== 'root' && { sudo: 'nopasswd' as const }),

@@ -3,14 +3,14 @@ import { type Leaf, leavesOf } from './leaves.ts'
 import { carried, changed, left, type Outcome, type Said } from './outcome.ts'
 import { holdsSecret, withoutSecrets } from './secrets.ts'
 
-/** An experiment as a drill, line by line; or why there is nothing to translate. */
+/** The converted drill with a line-by-line report, or a parse error. */
 export type ImportedExperiment =
   | { readonly drill: DrillFile; readonly said: readonly Said[] }
   | { readonly line: number; readonly message: string }
 
 type Phase = DrillFile['phases'][number]
 
-/** Parts whose inside is not ours to read, or not to be told: providers may carry passwords. */
+/** Sections that are treated as one value and never printed, because providers may contain passwords. */
 const wholes =
   /^(secrets|configuration|controls|extensions|contributions|runtime|((steady-state-hypothesis\.probes|method|rollbacks)\.\*\.(provider|tolerance|controls|configuration|secrets)))$/
 
@@ -25,26 +25,26 @@ const elsewhere: { readonly [key: string]: string } = {
 }
 
 /**
- * Translates an experiment of Chaos Toolkit into a drill. What its actions and probes call is not taken over, since nothing here knows how to
- * undo it: each becomes a phase in which a person does it, and the remark says which fault would do the like with its undo armed. Pure.
- * @param around the playbook that the drill is for, and the name of the experiment's file
+ * Converts a Chaos Toolkit experiment to a drill. Actions and probes become manual phases, because runbook could not
+ * undo them. The report suggests a similar built-in fault where there is one.
+ * @param paths the playbook that the drill tests, and the experiment's file name
  */
 export function importExperiment(
   text: string,
-  around: { readonly cluster: string; readonly file: string },
+  paths: { readonly cluster: string; readonly file: string },
 ): ImportedExperiment {
   const leaves = leavesOf(text, pattern => wholes.test(pattern))
   if (!Array.isArray(leaves)) return leaves as { readonly line: number; readonly message: string }
   const all = leaves as readonly Leaf[]
-  const top = (key: string): string | undefined => {
+  const getTopLevelText = (key: string): string | undefined => {
     const value = all.find(leaf => leaf.pattern === key)?.value
     return typeof value === 'string' && value !== '' ? withoutSecrets(value) : undefined
   }
-  const title = top('title')
+  const title = getTopLevelText('title')
   if (title === undefined || !all.some(leaf => leaf.path[0] === 'method'))
-    return { line: 1, message: 'there is no title and method: this is no experiment of Chaos Toolkit' }
+    return { line: 1, message: 'this is not a Chaos Toolkit experiment: it needs a title and a method' }
   const configuration = all.find(leaf => leaf.pattern === 'configuration')?.value
-  const part = (section: string): readonly Phase[] => {
+  const convertSection = (section: string): readonly Phase[] => {
     const activities = new Map<unknown, Leaf[]>()
     for (const leaf of all) {
       const [first, index] = leaf.path
@@ -54,7 +54,7 @@ export function importExperiment(
       else known.push(leaf)
     }
     return [...activities.values()].map((activity, i) =>
-      phaseOf(activity, section, i, around.file, configuration),
+      phaseOf(activity, section, i, paths.file, configuration),
     )
   }
   const name = title
@@ -67,9 +67,9 @@ export function importExperiment(
       drill: 1,
       name: name === '' ? 'experiment' : name,
       title,
-      cluster: around.cluster,
+      cluster: paths.cluster,
       guards: { require: ['quorums-full', 'canaries-good'] },
-      phases: [...part('method'), ...part('rollbacks'), { verify: {} }],
+      phases: [...convertSection('method'), ...convertSection('rollbacks'), { verify: {} }],
     },
     said: all.map(leaf => ({ line: leaf.line, at: leaf.path.join('.'), ...became(leaf, configuration) })),
   }
@@ -82,21 +82,26 @@ function phaseOf(
   file: string,
   configuration: unknown,
 ): Phase {
-  const of = (key: string): unknown => activity.find(({ path }) => path.slice(2).join('.') === key)?.value
-  const words = of('name') ?? of('ref')
+  const getField = (key: string): unknown =>
+    activity.find(({ path }) => path.slice(2).join('.') === key)?.value
+  const activityName = getField('name') ?? getField('ref')
   const seconds =
-    (pauseOf(of('pauses.before'), configuration) ?? 0) + (pauseOf(of('pauses.after'), configuration) ?? 0)
+    (pauseOf(getField('pauses.before'), configuration) ?? 0) +
+    (pauseOf(getField('pauses.after'), configuration) ?? 0)
   return {
     manual: {
       id: `${section}-${index + 1}`,
-      title: typeof words === 'string' && words !== '' ? withoutSecrets(words) : `${section} ${index + 1}`,
-      prompt: `${of('type') === 'action' ? 'Do' : 'Look at'} what ${section}[${index}] of ${file} says, and write down what came of it.`,
+      title:
+        typeof activityName === 'string' && activityName !== ''
+          ? withoutSecrets(activityName)
+          : `${section} ${index + 1}`,
+      prompt: `${getField('type') === 'action' ? 'Do' : 'Look at'} what ${section}[${index}] of ${file} says, and write down what came of it.`,
       ...(seconds > 0 && { planned: `${Math.ceil(seconds)}s` }),
     },
   }
 }
 
-/** Seconds, also where they stand in the configuration under a name: `${wait}`. */
+/** Accepts a number of seconds, or a reference such as `${wait}` to the experiment's configuration. */
 function pauseOf(value: unknown, configuration: unknown): number | undefined {
   const [, name] = typeof value === 'string' ? (/^\$\{(\w+)\}$/.exec(value) ?? []) : []
   const given =
@@ -143,7 +148,7 @@ function became({ path, pattern, value }: Leaf, configuration: unknown): Outcome
   }
 }
 
-/** Which fault of a drill does about what a provider does. Only names of programs and functions are looked at. */
+/** Maps keywords in a provider's program or function name to the most similar drill fault. */
 const like: readonly (readonly [RegExp, string])[] = [
   [/stop.*(engine|dockerd?\b)|systemctl stop docker/, 'stop-engine'],
   [/haproxy|balancer/, 'stop-balancer'],
@@ -156,8 +161,8 @@ const like: readonly (readonly [RegExp, string])[] = [
 
 function likeness(provider: unknown): string {
   const values = JSON.stringify(provider).replaceAll(/"[^"]*":/g, '')
-  const words = values.replaceAll(/[",[\]{}]+/g, ' ')
-  const [, fault] = like.find(([pattern]) => pattern.test(words)) ?? []
+  const searchText = values.replaceAll(/[",[\]{}]+/g, ' ')
+  const [, fault] = like.find(([pattern]) => pattern.test(searchText)) ?? []
   return fault === undefined
     ? 'a person does it'
     : `a person does it; a phase \`fault\` with \`do: ${fault}\` does the like, with its undo armed on the host`

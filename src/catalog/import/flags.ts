@@ -2,16 +2,16 @@ import type { Leaf } from './leaves.ts'
 import { holdsSecret, isSecretName } from './secrets.ts'
 import { shellWords } from './shellWords.ts'
 
-/** One flag as the vendor's tools take it. */
+/** A command-line flag of the UCP or DTR installer. */
 export interface Flag {
-  /** '--san', also of '-san', which is the same to them. Empty: words that belong to no flag. */
+  /** Normalised name: '-san' becomes '--san'. Empty for a stray word that belongs to no flag. */
   readonly name: string
   readonly value: string | undefined
-  /** The entries of the list that it stands in: name and value may be two. */
+  /** The list entries that the flag came from. Its name and value may be separate entries. */
   readonly leaves: readonly Leaf[]
 }
 
-/** The flags of a list. Launchpad joins its entries by blanks and gives them to a shell, so that one may hold several flags, or half a flag. */
+/** Launchpad joins the list with spaces and passes it to a shell, so one entry may hold several flags or part of one. */
 export function flagsOf(list: readonly Leaf[]): readonly Flag[] {
   const words = list.flatMap(leaf =>
     shellWords(
@@ -19,21 +19,21 @@ export function flagsOf(list: readonly Leaf[]): readonly Flag[] {
     ).map(word => ({ word, leaf })),
   )
   const flags: Flag[] = []
-  for (let at = 0; at < words.length; at++) {
-    const { word, leaf } = words[at] as (typeof words)[number]
-    const [, bare, given] = /^--?([A-Za-z][\w-]*)(?:=([^]*))?$/.exec(word) ?? []
+  for (let index = 0; index < words.length; index++) {
+    const { word, leaf } = words[index] as (typeof words)[number]
+    const [, bare, inlineValue] = /^--?([A-Za-z][\w-]*)(?:=([^]*))?$/.exec(word) ?? []
     if (bare === undefined) {
       flags.push({ name: '', value: undefined, leaves: [leaf] })
       continue
     }
     const name = `${bare.length === 1 ? '-' : '--'}${bare}`
-    const next = given === undefined ? words[at + 1] : undefined
-    // A password may begin like a flag.
+    const next = inlineValue === undefined ? words[index + 1] : undefined
+    // After a secret flag, always take the next word as its value, since a password may start with '-'.
     if (next === undefined || (next.word.startsWith('-') && !isSecretName(name)))
-      flags.push({ name, value: given, leaves: [leaf] })
+      flags.push({ name, value: inlineValue, leaves: [leaf] })
     else {
       flags.push({ name, value: next.word, leaves: [...new Set([leaf, next.leaf])] })
-      at++
+      index++
     }
   }
   return flags
@@ -41,13 +41,13 @@ export function flagsOf(list: readonly Leaf[]): readonly Flag[] {
 
 type Plain = boolean | number | string
 
-/** A table's head, or a key with its value; texts and lists may span lines. */
+/** Matches a TOML table header or a key with its value. Strings and arrays may span lines. */
 const STATEMENT =
   /^[ \t]*(?:(\[[^\n]*)|([\w.-]+|"[^"\n]*"|'[^'\n]*')[ \t]*=[ \t]*("""[^]*?(?:"""|$(?![^]))|'''[^]*?(?:'''|$(?![^]))|\[(?:"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|#[^\n]*|[^\]"'#])*\]|[^\n]*)[^\n]*)$/gm
 
 /**
- * Settings of a TOML text by section, as far as they are plain: booleans, numbers and strings. The rest is named, and only named: what stands
- * in it may be a password.
+ * Extracts boolean, number and string settings by section. Other settings are listed in `left` by name only, because
+ * their values may be passwords.
  */
 export function settingsOf(text: string): {
   readonly settings: { readonly [section: string]: { readonly [key: string]: Plain } }
@@ -63,10 +63,10 @@ export function settingsOf(text: string): {
       continue
     }
     const plain = scalarOf(value)
-    const at = section === undefined || section === '' ? key : `${section}.${key}`
-    if (isSecretName(key) || holdsSecret(value)) left.push(`${at} (a secret is not copied)`)
+    const index = section === undefined || section === '' ? key : `${section}.${key}`
+    if (isSecretName(key) || holdsSecret(value)) left.push(`${index} (a secret is not copied)`)
     else if (plain === undefined || section === undefined || section === '' || !/^[a-z][a-z0-9_]*$/.test(key))
-      left.push(at)
+      left.push(index)
     else settings[section] = { ...settings[section], [key]: plain }
   }
   return { settings, left }

@@ -2,7 +2,7 @@ import type { Assembly, ImportedHost } from './assemble.ts'
 import { carried, changed, left, type Outcome } from './outcome.ts'
 import type { Leaf } from './leaves.ts'
 
-/** What becomes of a value under `spec.hosts`; undefined: it stands elsewhere, or nobody knows it. */
+/** Converts one value under `spec.hosts`. Returns undefined for values elsewhere and for unknown keys. */
 export function hostLeaf({ path, pattern, value }: Leaf, assembly: Assembly): Outcome | undefined {
   const index = path[2]
   if (!pattern.startsWith('spec.hosts.*.') || typeof index !== 'number') return undefined

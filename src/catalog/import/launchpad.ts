@@ -7,20 +7,19 @@ import { carried, changed, left, type Outcome, type Said } from './outcome.ts'
 import { flagLeaves, productLeaf, SECRET } from './productLeaf.ts'
 import { holdsSecret } from './secrets.ts'
 
-/** A translated file, line by line; or why there is nothing to translate. */
+/** The converted playbook with a line-by-line report, or a parse error. */
 export type Imported =
   | { readonly draft: Draft; readonly said: readonly Said[] }
   | { readonly line: number; readonly message: string }
 
-/** Versions of the format that are read. */
 const FORMAT = /^launchpad\.mirantis\.com\/(?:mke\/)?v1\.([1-6])$/
 
-/** Parts whose inside is not ours to read. */
+/** Sections that are reported as one value instead of key by key. */
 const wholes =
   /^(spec\.hosts\.\*\.(mcrConfig|engineConfig|hooks|environment|winRM|localhost)|spec\.mke\.cloud|spec\.(mcr|engine)\.(swarmInstallFlags|swarmUpdateCommands)|spec\.mke\.(swarmInstallFlags|swarmUpdateCommands))$/
 
-/** Translates a file of Mirantis Launchpad (v1.1 to v1.6, kinds mke and mke+msr). Pure. Secrets in it are neither copied nor told. */
-export function importLaunchpad(text: string, around: Surroundings): Imported {
+/** Converts a Mirantis Launchpad file (v1.1 to v1.6, kinds mke and mke+msr). Secrets are never copied or printed. */
+export function importLaunchpad(text: string, options: Surroundings): Imported {
   const leaves = leavesOf(text, pattern => wholes.test(pattern))
   if (!Array.isArray(leaves)) return leaves as { readonly line: number; readonly message: string }
   const all = leaves as readonly Leaf[]
@@ -30,8 +29,8 @@ export function importLaunchpad(text: string, around: Surroundings): Imported {
       line: format?.line ?? 1,
       message:
         format === undefined
-          ? 'there is no apiVersion: this is no file of Launchpad'
-          : `apiVersion ${String(format.value)} is not read; launchpad.mirantis.com/mke/v1.1 to v1.6 are. Launchpad itself migrates older ones: launchpad describe config`,
+          ? 'this is not a Launchpad file: it has no apiVersion'
+          : `apiVersion ${String(format.value)} is not supported; use launchpad.mirantis.com/mke/v1.1 to v1.6. Launchpad can migrate older files: launchpad describe config`,
     }
   const assembly: Assembly = {
     hosts: new Map(),
@@ -39,7 +38,7 @@ export function importLaunchpad(text: string, around: Surroundings): Imported {
     dtr: { flags: [] },
     remarks: [],
     said: [],
-    around,
+    around: options,
   }
   const filled = all.map(leaf => ({ ...leaf, value: fill(leaf, assembly) }))
   const flags = flagLeaves(filled, assembly)
@@ -51,18 +50,18 @@ export function importLaunchpad(text: string, around: Surroundings): Imported {
   const playbook: Playbook = assemble(assembly)
   const remarks: readonly Remark[] = assembly.remarks
   return {
-    draft: { playbook, remarks, head: around.head },
-    said: assembly.said.map(one => compared(one, playbook, assembly)),
+    draft: { playbook, remarks, head: options.head },
+    said: assembly.said.map(entry => compared(entry, playbook, assembly)),
   }
 }
 
-/** What was read may still not be written: of a host that is left out, or of a registry without replicas. */
-function compared(one: Said, playbook: Playbook, { hosts }: Assembly): Said {
-  if (one.became === 'left') return one
-  const host = /^spec\.hosts\.(\d+)\./.exec(one.at)?.[1]
+/** Marks a converted setting as dropped if it is not in the final playbook, for example because its host was omitted. */
+function compared(entry: Said, playbook: Playbook, { hosts }: Assembly): Said {
+  if (entry.became === 'left') return entry
+  const host = /^spec\.hosts\.(\d+)\./.exec(entry.at)?.[1]
   if (host !== undefined && hosts.get(Number(host))?.name === undefined)
-    return { ...one, ...left('its host is left out') }
-  const [, path] = /^((?:docker|ucp|dtr|storage)(?:\.[A-Za-z]+)*)/.exec(one.text) ?? []
+    return { ...entry, ...left('its host is left out') }
+  const [, path] = /^((?:docker|ucp|dtr|storage)(?:\.[A-Za-z]+)*)/.exec(entry.text) ?? []
   const written = path
     ?.split('.')
     .reduce<unknown>(
@@ -70,15 +69,15 @@ function compared(one: Said, playbook: Playbook, { hosts }: Assembly): Said {
       playbook,
     )
   return path === undefined || written !== undefined
-    ? one
-    : { ...one, ...left(`${path} is not written: what belongs to it is missing`) }
+    ? entry
+    : { ...entry, ...left(`${path} is not written: what belongs to it is missing`) }
 }
 
 function leafOf(leaf: Leaf, assembly: Assembly): Outcome {
   if (leaf.value === null || leaf.value === '') return left('it is empty')
-  // These are looked at one by one, or never.
-  const isKnown = /\.(configData|keyData|adminPassword)$/.test(leaf.pattern)
-  if (!isKnown && typeof leaf.value === 'string' && holdsSecret(leaf.value)) return left(SECRET)
+  // These keys have their own handling of secrets.
+  const hasOwnSecretHandling = /\.(configData|keyData|adminPassword)$/.test(leaf.pattern)
+  if (!hasOwnSecretHandling && typeof leaf.value === 'string' && holdsSecret(leaf.value)) return left(SECRET)
   return (
     headLeaf(leaf, assembly) ??
     hostLeaf(leaf, assembly) ??
@@ -108,21 +107,18 @@ function headLeaf({ pattern, value }: Leaf, assembly: Assembly): Outcome | undef
   }
 }
 
-/**
- * `$NAME`, `${NAME}` and `${NAME:-default}` from the environment, and `$$` for a dollar, as Launchpad does; a name that is not set stays as it
- * is and is told.
- */
+/** Expands `$NAME`, `${NAME}`, `${NAME:-default}` and `$$` like Launchpad. An unset variable is left as written. */
 function fill({ value, path }: Leaf, assembly: Assembly): unknown {
-  // A password is never looked at, let alone filled in.
+  // Never expand secrets, so that their values are not read from the environment.
   if (typeof value !== 'string' || /password|secret|keyData/i.test(path.join('.'))) return value
   return value.replaceAll(
     /\$\$|\$\{([A-Za-z_]\w*)(?:(:?)([-=+])([^}]*))?\}|\$([A-Za-z_]\w*)/g,
-    (whole, braced?: string, colon?: string, how?: string, other?: string, bare?: string) => {
+    (whole, braced?: string, colon?: string, operator?: string, fallback?: string, bare?: string) => {
       if (whole === '$$') return '$'
-      const given = assembly.around.env(braced ?? bare ?? '')
-      const isSet = given !== undefined && (colon !== ':' || given !== '')
-      if (how === '+') return isSet ? (other ?? '') : ''
-      return isSet ? given : how === undefined ? whole : (other ?? '')
+      const envValue = assembly.around.env(braced ?? bare ?? '')
+      const isSet = envValue !== undefined && (colon !== ':' || envValue !== '')
+      if (operator === '+') return isSet ? (fallback ?? '') : ''
+      return isSet ? envValue : operator === undefined ? whole : (fallback ?? '')
     },
   )
 }

@@ -2,52 +2,49 @@ import { linesOf, positionOf } from '../../playbook/lines.ts'
 import type { Placed } from '../../playbook/placed.ts'
 import { parseForeign } from '../../playbook/yaml.ts'
 
-/** One value of a foreign file: where it stands, and what it says. */
+/** One value of an imported YAML file, with its path and line. */
 export interface Leaf {
-  /** Keys and indexes from the top. */
   readonly path: readonly (string | number)[]
-  /** 'spec.hosts.*.role': indexes as stars. */
+  /** The path with '*' for list indexes, such as 'spec.hosts.*.role'. */
   readonly pattern: string
-  /** From 1. Of something that an alias repeats: where the alias stands. */
+  /** Starts at 1. For a value that comes from a YAML alias, the line of the alias. */
   readonly line: number
-  /** A scalar, or all of a part that is taken as one. */
+  /** A scalar, or an entire section that is not split further. */
   readonly value: unknown
 }
 
-/** What is wrong with a text that is no YAML, with its line. */
 export interface Broken {
   readonly line: number
   readonly message: string
 }
 
-/** Parts of the file that mean something only as a whole. */
+/** Returns true for sections that must be kept as one value. */
 export type IsWhole = (pattern: string) => boolean
 
-/** Every value of one YAML document with its line, in the order of the file. */
-export function leavesOf(text: string, isWhole: IsWhole): readonly Leaf[] | Broken {
+/** Lists every value of a YAML document with its line, in file order. */
+export function leavesOf(text: string, isOpaque: IsWhole): readonly Leaf[] | Broken {
   const parsed = parseForeign(text)
   if ('message' in parsed) return parsed
   const lines = linesOf(text)
   const lineAt = (offset: number): number => positionOf(lines, offset).line
   const leaves: Leaf[] = []
-  /** @param near the line of its key @param fixed the line of the alias that it came by */
-  const visit = (node: Placed, path: Leaf['path'], near: number, fixed?: number): void => {
-    const by = fixed ?? (node.by && lineAt(node.by.start))
+  const visit = (node: Placed, path: Leaf['path'], keyLine: number, parentAliasLine?: number): void => {
+    const aliasLine = parentAliasLine ?? (node.by && lineAt(node.by.start))
     const pattern = path.map(part => (typeof part === 'number' ? '*' : part)).join('.')
-    if (isWhole(pattern) || (node.members === undefined && node.items === undefined)) {
-      leaves.push({ path, pattern, line: by ?? near, value: asWritten(node, text) })
+    if (isOpaque(pattern) || (node.members === undefined && node.items === undefined)) {
+      leaves.push({ path, pattern, line: aliasLine ?? keyLine, value: asWritten(node, text) })
       return
     }
     for (const [key, member] of node.members ?? [])
-      visit(member.node, [...path, key], by ?? lineAt(member.key.start), by)
+      visit(member.node, [...path, key], aliasLine ?? lineAt(member.key.start), aliasLine)
     for (const [i, item] of (node.items ?? []).entries())
-      visit(item, [...path, i], by ?? lineAt(item.range.start), by)
+      visit(item, [...path, i], aliasLine ?? lineAt(item.range.start), aliasLine)
   }
   if (parsed.root !== undefined) visit(parsed.root, [], 1)
   return leaves
 }
 
-/** Whoever wrote `version: 20.10` means that, and not 20.1: the tools that read such files take it as a text where they want one. */
+/** Keeps `version: 20.10` as '20.10' instead of the number 20.1, as the original tools do. */
 function asWritten({ value, range }: Placed, text: string): unknown {
   if (typeof value !== 'number') return value
   const written = text.slice(range.start, range.end)

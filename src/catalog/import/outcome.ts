@@ -1,16 +1,16 @@
-/** What became of one line of the file. */
+/** Describes how one line of the imported file was converted. */
 export interface Said {
-  /** Absent: the file that is translated. */
+  /** Undefined for the main file being imported. */
   readonly file?: string
   readonly line: number
-  /** 'spec.mke.version'. */
+  /** Path of the setting, such as 'spec.mke.version'. */
   readonly at: string
-  /** 'carried': as it was. 'changed': in other words. 'left': not carried over, and why. */
+  /** 'carried': copied as is. 'changed': converted to another form. 'left': dropped, with the reason in `text`. */
   readonly became: 'carried' | 'changed' | 'left'
   readonly text: string
 }
 
-/** What became of a leaf, before it is known where it stands. */
+/** A report entry without its source position. */
 export type Outcome = Pick<Said, 'became' | 'text'>
 
 export const carried = (text: string): Outcome => ({ became: 'carried', text })

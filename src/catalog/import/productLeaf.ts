@@ -8,17 +8,19 @@ const PASSWORD =
   'not copied: the playbook names where it is found (env:UCP_ADMIN_PASSWORD), never the password'
 export const SECRET = 'not copied: there is a secret in it'
 
-/** Lists of flags of the bootstrappers, which mean something only as a whole. */
 const FLAGS = /^spec\.(mke|ucp|msr|msr2|dtr)\.installFlags(?:\.\*)?$/
 
-/** What becomes of each entry of the lists of flags: one may hold several flags, or only the value of the one before. */
+/**
+ * Converts all `installFlags` lists and returns the outcomes by entry path. An entry may hold several flags, or only
+ * the value of the previous flag.
+ */
 export function flagLeaves(
-  all: readonly Leaf[],
+  leaves: readonly Leaf[],
   assembly: Assembly,
 ): ReadonlyMap<string, readonly Outcome[]> {
   const outcomes = new Map<string, Outcome[]>()
   const lists = new Map<string, Leaf[]>()
-  for (const leaf of all) {
+  for (const leaf of leaves) {
     const [, product] = FLAGS.exec(leaf.pattern) ?? []
     if (product === undefined) continue
     const list = lists.get(product) ?? []
@@ -36,15 +38,15 @@ export function flagLeaves(
 
 function flagLeaf(
   flag: Flag,
-  become: (flag: Flag, assembly: Assembly) => Outcome,
+  convert: (flag: Flag, assembly: Assembly) => Outcome,
   assembly: Assembly,
 ): Outcome {
   if (flag.name === '') return left('it belongs to no flag')
   if (!isSecretName(flag.name) && holdsSecret(flag.value ?? '')) return left(`${flag.name}: ${SECRET}`)
-  return become(flag, assembly)
+  return convert(flag, assembly)
 }
 
-/** A flag that runbook has no key for, in the form in which a playbook takes it. */
+/** Passes a flag that has no playbook key through as an extra flag. */
 function extraFlag({ name, value }: Flag, flags: string[], key: string): Outcome {
   if (isSecretName(name)) return left('not copied: secrets are never flags')
   if (!/^--[a-z][a-z0-9-]*$/.test(name)) return left(`${name}: write the long form into ${key}`)
@@ -52,7 +54,7 @@ function extraFlag({ name, value }: Flag, flags: string[], key: string): Outcome
   return carried(key)
 }
 
-/** What becomes of a value under spec.mcr, spec.mke or spec.msr (also by their older and newer names). */
+/** Converts one value under spec.mcr, spec.mke or spec.msr, including their older and newer section names. */
 export function productLeaf(leaf: Leaf, assembly: Assembly): Outcome | undefined {
   const [, section = '', ...rest] = leaf.path
   const key = rest.filter(part => typeof part === 'string').join('.')
@@ -69,7 +71,7 @@ function engine(key: string, text: string, assembly: Assembly): Outcome | undefi
       assembly.engine = text
       return carried('docker.version')
     case 'channel': {
-      // From v1.6 on a channel may name the version.
+      // Since Launchpad v1.6, a channel name may end in the version.
       const version = /-(\d+(?:\.\d+)*)$/.exec(text)?.[1]
       if (version === undefined) return left('docker.install names packages and their source instead')
       assembly.engine ??= version
@@ -94,28 +96,28 @@ function engine(key: string, text: string, assembly: Assembly): Outcome | undefi
 }
 
 function ucp(key: string, text: string, assembly: Assembly): Outcome | undefined {
-  const { ucp: made } = assembly
+  const { ucp: target } = assembly
   switch (key) {
     case 'version':
       if (!/^\d+\.\d+\.\d+/.test(text)) return left(`${text} is not set: write the version`)
-      made.version = text
+      target.version = text
       return carried('ucp.version')
     case 'imageRepo':
-      return repository(text, made)
+      return repository(text, target)
     case 'adminUsername':
-      made.adminUsername = text
+      target.adminUsername = text
       return carried('ucp.adminUsername')
     case 'adminPassword':
       return changed(PASSWORD)
     case 'upgradeFlags':
       return left('runbook gives what an upgrade needs by itself, and asks for a backup first')
     case 'licenseFilePath':
-      made.license = text
+      target.license = text
       return carried('ucp.license')
     case 'caCertPath':
     case 'certPath':
     case 'keyPath':
-      return certificate(key, text, made, 'ucp')
+      return certificate(key, text, target, 'ucp')
     case 'caCertData':
     case 'certData':
       return left('write it into a file and name that in ucp.certificates')
@@ -125,7 +127,7 @@ function ucp(key: string, text: string, assembly: Assembly): Outcome | undefined
       )
     case 'configData': {
       const { settings, left: rest } = settingsOf(text)
-      made.config = settings
+      target.config = settings
       const open = rest.length === 0 ? '' : `; not carried over: ${rest.join('; ')}`
       return rest.length === 0
         ? changed('ucp.config')
@@ -147,23 +149,23 @@ function ucp(key: string, text: string, assembly: Assembly): Outcome | undefined
   }
 }
 
-function ucpFlag(flag: Flag, { ucp: made }: Assembly): Outcome {
+function ucpFlag(flag: Flag, { ucp: target }: Assembly): Outcome {
   const { name, value } = flag
   switch (name) {
     case '--san':
       if (value === undefined || value === '' || value.startsWith('$')) return left('the name is not set')
-      made.sans.push(value)
+      target.sans.push(value)
       return carried('ucp.sans')
     case '--admin-username':
-      made.adminUsername ??= value ?? 'admin'
+      target.adminUsername ??= value ?? 'admin'
       return changed('ucp.adminUsername')
     case '--admin-password':
       return changed(PASSWORD)
     case '--controller-port':
-      made.controllerPort = Number(value)
+      target.controllerPort = Number(value)
       return changed('ucp.controllerPort')
     case '--pod-cidr':
-      made.podCidr = value ?? ''
+      target.podCidr = value ?? ''
       return changed('ucp.podCidr')
     case '--force-minimums':
       return left('sizes are a finding (RB0843): accept it with a reason, under accept, should it come up')
@@ -173,19 +175,19 @@ function ucpFlag(flag: Flag, { ucp: made }: Assembly): Outcome {
     case '--license':
       return left('see ucp.certificates and ucp.license')
     default:
-      return extraFlag(flag, made.flags, 'ucp.extraFlags')
+      return extraFlag(flag, target.flags, 'ucp.extraFlags')
   }
 }
 
 function dtr(key: string, text: string, assembly: Assembly): Outcome | undefined {
-  const { dtr: made } = assembly
+  const { dtr: target } = assembly
   switch (key) {
     case 'version':
       if (!/^\d+\.\d+\.\d+/.test(text)) return left(`${text} is not set: write the version`)
-      made.version = text
+      target.version = text
       return carried('dtr.version')
     case 'imageRepo':
-      return repository(text, made)
+      return repository(text, target)
     case 'upgradeFlags':
       return left('runbook gives what an upgrade needs by itself, and asks for a backup first')
     case 'replicaIDs':
@@ -193,12 +195,12 @@ function dtr(key: string, text: string, assembly: Assembly): Outcome | undefined
         return left(
           'ids of replicas that stand are other ones than runbook derives: read them with runbook init --from ssh://MANAGER',
         )
-      made.isSequential = true
+      target.isSequential = true
       return changed('dtr.replicas.*.id: 000000000001 and on')
     case 'caCertPath':
     case 'certPath':
     case 'keyPath':
-      return certificate(key, text, made, 'dtr')
+      return certificate(key, text, target, 'dtr')
     case 'caCertData':
     case 'certData':
       return left('write it into a file and name that in dtr.certificates')
@@ -211,26 +213,26 @@ function dtr(key: string, text: string, assembly: Assembly): Outcome | undefined
   }
 }
 
-function dtrFlag(flag: Flag, { dtr: made }: Assembly): Outcome {
+function dtrFlag(flag: Flag, { dtr: target }: Assembly): Outcome {
   const { name, value } = flag
   switch (name) {
     case '--dtr-external-url':
-      made.externalUrl = value?.replace(/\/+$/, '').replace(/^(?!https?:)/, 'https://')
+      target.externalUrl = value?.replace(/\/+$/, '').replace(/^(?!https?:)/, 'https://')
       return changed('dtr.externalUrl')
     case '--replica-http-port':
-      made.httpPort = Number(value)
+      target.httpPort = Number(value)
       return changed('dtr.replicas.*.httpPort')
     case '--replica-https-port':
-      made.httpsPort = Number(value)
+      target.httpsPort = Number(value)
       return changed('dtr.replicas.*.httpsPort')
     case '--nfs-storage-url':
-      made.nfsUrl = value
+      target.nfsUrl = value
       return changed('storage: nfs')
     case '--nfs-options':
-      made.nfsOptions = value
+      target.nfsOptions = value
       return changed('storage.options')
     case '--dtr-storage-volume':
-      made.path = value
+      target.path = value
       return changed('storage: path')
     case '--ucp-url':
       return left("each bootstrapper is given the address of one manager, never a balancer's")
@@ -249,25 +251,25 @@ function dtrFlag(flag: Flag, { dtr: made }: Assembly): Outcome {
     case '--dtr-key':
       return left('not copied: name the files in dtr.certificates')
     default:
-      return extraFlag(flag, made.flags, 'dtr.extraFlags')
+      return extraFlag(flag, target.flags, 'dtr.extraFlags')
   }
 }
 
-function repository(text: string, made: { repository?: string }): Outcome {
+function repository(text: string, target: { repository?: string }): Outcome {
   if (text.startsWith('$'))
     return left(`${text} is not set; without it the public repository of the version is used`)
-  made.repository = text.replace(/^(index\.)?docker\.io\//, '')
+  target.repository = text.replace(/^(index\.)?docker\.io\//, '')
   return carried('repository')
 }
 
 function certificate(
   key: string,
   text: string,
-  made: { certificates?: { ca?: string; cert?: string; key?: string } },
+  target: { certificates?: { ca?: string; cert?: string; key?: string } },
   product: string,
 ): Outcome {
   const name = key === 'caCertPath' ? 'ca' : key === 'certPath' ? 'cert' : 'key'
-  made.certificates = { ...made.certificates, [name]: name === 'key' ? `file:${text}` : text }
+  target.certificates = { ...target.certificates, [name]: name === 'key' ? `file:${text}` : text }
   return name === 'key'
     ? changed(`${product}.certificates.key, as a reference`)
     : carried(`${product}.certificates.${name}`)

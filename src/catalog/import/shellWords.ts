@@ -1,17 +1,17 @@
 const WORD = /(?:[^\s'"\\]|\\[^]?|'[^']*(?:'|$)|"(?:[^"\\]|\\[^])*(?:"|\\?$))+/g
 const CLOSED = /^(?:[^'"\\]|\\[^]|'[^']*'|"(?:[^"\\]|\\[^])*")*$/
 
-/** As a shell splits them, without its expansions. A quote that is never closed goes on to the end. */
+/** Splits text like a shell, without expansions. An unclosed quote extends to the end of the text. */
 export function shellWords(text: string): readonly string[] {
   return (text.match(WORD) ?? []).map(unquoted)
 }
 
-/** The same up to a remark (`# …`). Undefined: a quote is not closed. */
+/** Splits text like a shell, up to a `#` comment. Returns undefined if a quote is not closed. */
 export function wordsBeforeRemark(text: string): readonly string[] | undefined {
   const words = text.match(WORD) ?? []
   const end = words.findIndex(word => word.startsWith('#'))
-  const meant = end < 0 ? words : words.slice(0, end)
-  return meant.every(word => CLOSED.test(word)) ? meant.map(unquoted) : undefined
+  const kept = end < 0 ? words : words.slice(0, end)
+  return kept.every(word => CLOSED.test(word)) ? kept.map(unquoted) : undefined
 }
 
 function unquoted(word: string): string {

@@ -176,22 +176,22 @@ describe('what has no counterpart is no step, and says why', () => {
       'copy: { src: motd, dest: /x, mode: 644 }',
       "mode 644 without quotes is another number to Ansible: write '0644'",
     ],
-    ['copy: { src: motd, dest: /x, mode: u+x }', "mode 'u+x' depends on what is there"],
+    ['copy: { src: motd, dest: /x, mode: u+x }', "mode 'u+x' depends on the current mode of the file"],
     ['copy: { src: none, dest: /x }', "there is no 'none'"],
-    ['copy: { src: motd, dest: /x, force: no }', "'force: false' has no counterpart"],
+    ['copy: { src: motd, dest: /x, force: no }', "'force: false' has no runbook equivalent"],
     ['copy: { src: motd, dset: /x }', "there is no 'dest'"],
-    ['copy: src=motd dest=/x colour=red', "'colour' has no counterpart"],
+    ['copy: src=motd dest=/x colour=red', "'colour' has no runbook equivalent"],
     ['template: { src: now.j2, dest: /x }', "a call of 'lookup'"],
     [
       `authorized_key: { user: ann, key: "{{ lookup('file', 'motd') }}" }`,
       "'motd' has other lines than public keys",
     ],
-    ['file: { path: /x, mode: "0600" }', 'only owner and mode of a file'],
+    ['file: { path: /x, mode: "0600" }', 'changing only the owner or mode of a file is not supported'],
     [
       'service: { name: x, state: restarted }',
       "'state: restarted' in every run: name under 'onChange' after which steps it is due",
     ],
-    ['apt: { name: x, purge: "{{ words }}" }', "'purge' is neither yes nor no everywhere"],
+    ['apt: { name: x, purge: "{{ words }}" }', "'purge' must be the same true or false value on every host"],
     ['command: echo {{ words }}', "'words' has blanks or quotes, and would be several words"],
     ['command: ls $HOME', "'$' or '~', which Ansible fills in on the host: write the path"],
     [
@@ -402,7 +402,7 @@ describe('around tasks', () => {
 
   it('takes no answer of yes or no that nobody knows yet', () => {
     expect(whys(play('- service: { name: x, state: started, enabled: "{{ later }}" }'))).toEqual([
-      "'enabled' is neither yes nor no everywhere",
+      "'enabled' must be the same true or false value on every host",
     ])
   })
 
@@ -474,7 +474,7 @@ describe('plays', () => {
     })
     expect(importPlays('- hosts: all\n  vars:\n    a: {{ b }}\n', { name: 'x', head: [], beside })).toEqual({
       line: 3,
-      message: "a value that begins with '{{' stands in quotes",
+      message: "a value that begins with '{{' must be put in quotes",
     })
     expect(importPlays('- hosts: all\n\ttasks: []\n', { name: 'x', head: [], beside })).toMatchObject({
       line: 2,

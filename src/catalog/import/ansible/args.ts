@@ -8,75 +8,75 @@ import { Untold } from './untold.ts'
 const TRUE = ['yes', 'on', '1', 'true', 't', 'y', '1.0']
 const FALSE = ['no', 'off', '0', 'false', 'f', 'n', '0.0']
 
-/** What a task gives its module. Each key has to be asked for: one that nobody knows is refused in the end. */
+/** The arguments of an Ansible module call. Reading a key consumes it, and `end` rejects any key that was not read. */
 export class Args {
   readonly #values: Map<string, Json>
   readonly #names: Names
 
   constructor(values: { readonly [key: string]: Json }, names: Names) {
-    // An empty key is as good as none.
+    // Treat a null value like a missing key.
     this.#values = new Map(Object.entries(values).filter(([, value]) => value !== null))
     this.#names = names
   }
 
-  /** As it is written, by the first of its names that is there. */
+  /** Consumes a key and its aliases, and returns the raw value of the first one that is present. */
   take(...keys: readonly string[]): Json | undefined {
-    const key = keys.find(one => this.#values.has(one))
+    const key = keys.find(alias => this.#values.has(alias))
     const value = key === undefined ? undefined : this.#values.get(key)
-    for (const one of keys) this.#values.delete(one)
+    for (const alias of keys) this.#values.delete(alias)
     return value
   }
 
-  /** @throws Untold where it is no text */
   text(...keys: readonly string[]): string | undefined {
     const value = this.take(...keys)
     if (value === undefined) return undefined
     if (typeof value === 'string') return wordsOf(value, this.#names)
     if (typeof value === 'number') return String(value)
-    throw new Untold(`'${keys[0] ?? ''}' is no text`)
+    throw new Untold(`'${keys[0] ?? ''}' is not a string`)
   }
 
-  /** @throws Untold where it is missing */
-  need(...keys: readonly string[]): string {
+  requireText(...keys: readonly string[]): string {
     const value = this.text(...keys)
     if (value === undefined || value === '') throw new Untold(`there is no '${keys[0] ?? ''}'`)
     return value
   }
 
-  /** @throws Untold where it is decided only on the hosts */
+  /** Reads a boolean. Throws if the value is not the same constant on every host. */
   flag(...keys: readonly string[]): boolean | undefined {
     let value = this.take(...keys)
     if (value === undefined) return undefined
     if (typeof value === 'string' && value.includes('{{')) {
-      const [only, ...more] = partsOf(value)
-      const one =
-        typeof only === 'object' && more.length === 0 ? meaningOf(only.expression, this.#names) : undefined
-      if (one?.isOmitted) return undefined
-      const all = new Set(one && there(one).values)
+      const [firstPart, ...otherParts] = partsOf(value)
+      const translated =
+        typeof firstPart === 'object' && otherParts.length === 0
+          ? meaningOf(firstPart.expression, this.#names)
+          : undefined
+      if (translated?.isOmitted) return undefined
+      const all = new Set(translated && there(translated).values)
       value = all.size === 1 ? ([...all][0] ?? null) : null
     }
     const word = shown(value).toLowerCase()
     if (TRUE.includes(word)) return true
     if (FALSE.includes(word)) return false
-    throw new Untold(`'${keys[0] ?? ''}' is neither yes nor no everywhere`)
+    throw new Untold(`'${keys[0] ?? ''}' must be the same true or false value on every host`)
   }
 
-  /** A list, or one text with commas; a single expression that gives a list is one item. */
+  /** Reads a list or a comma-separated string. An expression stays a single item, even if it yields a list. */
   list(...keys: readonly string[]): readonly string[] | undefined {
     const value = this.take(...keys)
     if (value === undefined) return undefined
     const items = Array.isArray(value) ? (value as readonly Json[]) : commaParts(shown(value))
     return items.flatMap(item => {
       if (typeof item !== 'string') return [shown(item)]
-      const [only, ...more] = partsOf(item)
-      if (typeof only !== 'object' || more.length > 0) return wordsOf(item, this.#names) ?? []
-      const one = meaningOf(only.expression, this.#names)
-      return one.isOmitted ? [] : `\${{ ${there(one).cel} }}`
+      const [firstPart, ...otherParts] = partsOf(item)
+      if (typeof firstPart !== 'object' || otherParts.length > 0) return wordsOf(item, this.#names) ?? []
+      const translated = meaningOf(firstPart.expression, this.#names)
+      return translated.isOmitted ? [] : `\${{ ${there(translated).cel} }}`
     })
   }
 
-  /** Whether all keys are among these, and each is the member of the loop's item that is called like it. */
-  areOfItem(keys: readonly string[]): boolean {
+  /** True if every argument has the form `key: "{{ item.key }}"` with a key from `keys`. Then consumes all arguments. */
+  areAllLoopItemFields(keys: readonly string[]): boolean {
     const all = [...this.#values]
     const isOfItem = ([key, value]: readonly [string, Json]): boolean => {
       const [, name = '', member] =
@@ -87,35 +87,35 @@ export class Args {
     const [, first] = all[0] ?? []
     const [, name = ''] = /(\w+)\./.exec(shown(first)) ?? []
     const items = this.#names(name).values ?? []
-    const isMeant = items.every(
+    const coversAllKeys = items.every(
       item => isObject(item) && Object.keys(item).every(key => this.#values.has(key)),
     )
-    if (items.length > 0 && isMeant) this.#values.clear()
-    return items.length > 0 && isMeant
+    if (items.length > 0 && coversAllKeys) this.#values.clear()
+    return items.length > 0 && coversAllKeys
   }
 
-  /** Keys that change nothing here. */
+  /** Consumes keys that have no effect on the converted step. */
   ignore(...keys: readonly string[]): void {
     this.take(...keys)
   }
 
-  /** Keys that may be there, but only say what is so anyhow. @throws Untold */
-  only(defaults: { readonly [key: string]: Json }): void {
+  /** Accepts these keys only with the given values, and throws for any other value. */
+  requireDefaults(defaults: { readonly [key: string]: Json }): void {
     for (const [key, value] of Object.entries(defaults)) {
-      const given = this.#values.has(key)
+      const actual = this.#values.has(key)
         ? typeof value === 'boolean'
           ? this.flag(key)
           : this.take(key)
         : undefined
-      if (given !== undefined && shown(given) !== shown(value))
-        throw new Untold(`'${key}: ${isObject(given) ? '…' : shown(given)}' has no counterpart`)
+      if (actual !== undefined && shown(actual) !== shown(value))
+        throw new Untold(`'${key}: ${isObject(actual) ? '…' : shown(actual)}' has no runbook equivalent`)
     }
   }
 
-  /** @throws Untold where a key was not asked for */
+  /** Throws if the task has an argument that the converter did not read. */
   end(): void {
     const [key] = this.#values.keys()
-    if (key !== undefined) throw new Untold(`'${key}' has no counterpart`)
+    if (key !== undefined) throw new Untold(`'${key}' has no runbook equivalent`)
   }
 }
 
@@ -124,11 +124,11 @@ function commaParts(text: string): readonly string[] {
     ? [text]
     : text
         .split(',')
-        .map(one => one.trim())
-        .filter(one => one !== '')
+        .map(item => item.trim())
+        .filter(item => item !== '')
 }
 
-/** `key=value key="a value"`, as Ansible takes it apart; what is no such pair is the rest, as it stands. */
+/** Extracts Ansible's `key=value key="a value"` pairs from a line. The remaining text is returned as `rest`. */
 export function pairsOf(
   text: string,
   isKey: (key: string) => boolean = () => true,

@@ -1,10 +1,9 @@
 import type { Site } from './task.ts'
 import { Untold } from './untold.ts'
 
-/** Only root can do this, so who else would do it makes no difference, but may fail there. @throws Untold */
+/** Rejects a task that needs root but becomes another user. Tasks that run as the login user are accepted. */
 export function byRoot({ user }: Site): void {
-  if (user !== undefined && user !== LOGIN) throw new Untold('it is not done by root')
+  if (user !== undefined && user !== LOGIN) throw new Untold('this task must run as root to be converted')
 }
 
-/** Who logs in. */
 export const LOGIN = '${{ host.user }}'

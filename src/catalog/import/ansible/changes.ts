@@ -1,34 +1,33 @@
 import type { OwnStep } from '../../../playbook/schema.gen.ts'
 import type { Json } from '../../../plan/step.ts'
 
-/** A condition that asks whether earlier tasks have changed something. */
+/** A `when` condition that tests whether earlier tasks changed something. */
 export interface Following {
-  /** The steps that those tasks became. */
+  /** Names of the steps that those tasks were converted to. */
   readonly causes: readonly string[]
-  /** What else has to hold. */
+  /** The task's remaining conditions. */
   readonly rest: Json
 }
 
 const CHANGED = /^\s*(\w+)(?:\.changed|\s+is\s+changed|\s*\|\s*changed)\s*$/
 
 /**
- * `when: one.changed or other is changed`, maybe beside other conditions.
- * @param found steps by the name under which their tasks keep what they find out
+ * Recognises `when: a.changed or b is changed`, possibly in a list with other conditions.
+ * @param stepsByRegister step names by the `register` variable of their task
  */
-export function followingOf(when: Json, found: ReadonlyMap<string, string>): Following | undefined {
-  const all = [when].flat()
-  const causesOf = (one: Json): readonly string[] | undefined => {
-    const steps = (typeof one === 'string' ? one : '')
+export function followingOf(when: Json, stepsByRegister: ReadonlyMap<string, string>): Following | undefined {
+  const conditions = [when].flat()
+  const causesOf = (condition: Json): readonly string[] | undefined => {
+    const steps = (typeof condition === 'string' ? condition : '')
       .split(/\s+or\s+/)
-      .map(part => found.get(CHANGED.exec(part)?.[1] ?? ''))
+      .map(part => stepsByRegister.get(CHANGED.exec(part)?.[1] ?? ''))
     return steps.every(step => step !== undefined) ? steps : undefined
   }
-  const [asking, another] = all.filter(one => causesOf(one) !== undefined)
-  if (asking === undefined || another !== undefined) return undefined
-  return { causes: causesOf(asking) ?? [], rest: all.filter(one => one !== asking) }
+  const [trigger, secondTrigger] = conditions.filter(condition => causesOf(condition) !== undefined)
+  if (trigger === undefined || secondTrigger !== undefined) return undefined
+  return { causes: causesOf(trigger) ?? [], rest: conditions.filter(condition => condition !== trigger) }
 }
 
-/** Whether such a step can follow a change: others run whenever they are needed. */
 export function canFollow({ service, command, reboot }: Partial<OwnStep>): boolean {
   const state = typeof service === 'object' ? service.state : undefined
   return command !== undefined || reboot !== undefined || state === 'restarted' || state === 'reloaded'

@@ -1,28 +1,27 @@
 import type { Inventory, Value, Values } from './inventory.ts'
 
-/** What `group_vars` and `host_vars` beside the inventory say, by group and host. */
+/** Variables from the `group_vars` and `host_vars` folders next to the inventory. */
 export interface Beside {
   readonly groups: ReadonlyMap<string, Values>
   readonly hosts: ReadonlyMap<string, Values>
 }
 
-/** Every group with those it belongs to, and how far it is from `all`. */
 export interface Order {
-  /** All groups of a host but `all`, in the order in which Ansible lets their values win: the last one wins. */
+  /** Lists a host's groups except `all`, from lowest to highest variable precedence. */
   readonly groupsOf: (host: string) => readonly string[]
 }
 
-/** @throws never; a group that contains itself counts once */
+/** Orders groups like Ansible: by depth, then `ansible_group_priority`, then name. Tolerates cycles. */
 export function orderOf({ groups }: Inventory): Order {
   const parents = new Map<string, string[]>()
   for (const [name, { children }] of groups)
     for (const child of children) parents.set(child, [...(parents.get(child) ?? []), name])
   const depths = new Map<string, number>()
-  const depthOf = (name: string, below: readonly string[]): number => {
+  const depthOf = (name: string, descendants: readonly string[]): number => {
     const known = depths.get(name)
     if (known !== undefined) return known
-    if (name === 'all' || below.includes(name)) return 0
-    const above = (parents.get(name) ?? ['all']).map(one => depthOf(one, [...below, name]))
+    if (name === 'all' || descendants.includes(name)) return 0
+    const above = (parents.get(name) ?? ['all']).map(parent => depthOf(parent, [...descendants, name]))
     const depth = 1 + Math.max(0, ...above)
     depths.set(name, depth)
     return depth
@@ -37,7 +36,7 @@ export function orderOf({ groups }: Inventory): Order {
       const add = (name: string): void => {
         if (name === 'all' || found.has(name)) return
         found.add(name)
-        for (const one of parents.get(name) ?? []) add(one)
+        for (const parent of parents.get(name) ?? []) add(parent)
       }
       for (const [name, { hosts }] of groups) if (hosts.has(host)) add(name)
       return [...found].sort((a, b) => {
@@ -49,23 +48,23 @@ export function orderOf({ groups }: Inventory): Order {
 }
 
 /**
- * The values that Ansible gives a host, by its documented order: those of groups in the inventory, then `group_vars`, then the host's own.
- * A later one replaces an earlier one whole.
+ * Applies Ansible's variable precedence: inventory groups, then `group_vars`, then host variables. A later value
+ * replaces an earlier one without merging.
  */
 export function effectiveOf(
   host: string,
   inventory: Inventory,
-  beside: Beside,
+  varsFiles: Beside,
   { groupsOf }: Order,
 ): ReadonlyMap<string, Value> {
   const groups = groupsOf(host)
   const layers = [
     inventory.groups.get('all')?.vars,
     ...groups.map(name => inventory.groups.get(name)?.vars),
-    beside.groups.get('all'),
-    ...groups.map(name => beside.groups.get(name)),
+    varsFiles.groups.get('all'),
+    ...groups.map(name => varsFiles.groups.get(name)),
     inventory.hosts.get(host),
-    beside.hosts.get(host),
+    varsFiles.hosts.get(host),
   ]
   return new Map(layers.flatMap(layer => [...(layer ?? [])]))
 }

@@ -1,7 +1,7 @@
 import type { Json } from '../../../plan/step.ts'
 import { Untold } from './untold.ts'
 
-/** An expression of Jinja, as it is written. */
+/** Syntax tree of a Jinja expression. */
 export type Expression =
   | { readonly is: 'value'; readonly value: string | number | boolean | null }
   | { readonly is: 'name'; readonly name: string }
@@ -33,11 +33,10 @@ interface Token {
   readonly text: string
 }
 
-/** More than that in one expression nobody writes, and the parser goes as deep as brackets do. */
+/** Limits that keep the recursive parser from overflowing the stack. Real expressions are far smaller. */
 const LONGEST = 2_000
 const DEEPEST = 50
 
-/** @throws Untold where it is more of Jinja than is read here */
 export function expressionOf(source: string): Expression {
   if (source.length > LONGEST) throw new Untold(`an expression of ${source.length} characters`)
   const tokens: Token[] = []
@@ -50,7 +49,7 @@ export function expressionOf(source: string): Expression {
     else if (number !== undefined) tokens.push({ kind: 'number', text: number })
     else if (name !== undefined) tokens.push({ kind: 'name', text: name })
     else if (sign !== undefined) tokens.push({ kind: 'sign', text: sign })
-    else throw new Untold(`'${source.slice(from).trim()}' is no expression`)
+    else throw new Untold(`'${source.slice(from).trim()}' is not a valid expression`)
   }
   return new Parser(tokens, source.trim()).whole()
 }
@@ -78,7 +77,7 @@ const WORDS: { readonly [word: string]: Json } = {
   None: null,
 }
 
-/** Binds as Jinja does: what stands further down binds closer. */
+/** Recursive descent parser that follows Jinja's operator precedence. */
 class Parser {
   readonly #tokens: readonly Token[]
   readonly #source: string
@@ -91,20 +90,20 @@ class Parser {
   }
 
   whole(): Expression {
-    const found = this.#choice()
-    if (this.#next.kind !== 'end') throw this.#wrong()
-    return found
+    const node = this.#choice()
+    if (this.#next.kind !== 'end') throw this.#syntaxError()
+    return node
   }
 
   get #next(): Token {
     return this.#tokens[this.#at] ?? { kind: 'end', text: '' }
   }
 
-  #wrong(): Untold {
-    return new Untold(`'${this.#source}' is more of Jinja than is read here`)
+  #syntaxError(): Untold {
+    return new Untold(`'${this.#source}' uses Jinja syntax that is not supported`)
   }
 
-  /** Goes on where the next token is one of these. */
+  /** Consumes and returns the next token if it is one of these operators or keywords. */
   #take(...texts: readonly string[]): string | undefined {
     const { kind, text } = this.#next
     if (kind === 'text' || kind === 'number' || !texts.includes(text)) return undefined
@@ -112,21 +111,21 @@ class Parser {
     return text
   }
 
-  #need(text: string): void {
-    if (this.#take(text) === undefined) throw this.#wrong()
+  #expect(text: string): void {
+    if (this.#take(text) === undefined) throw this.#syntaxError()
   }
 
   #choice(): Expression {
-    if (++this.#depth > DEEPEST) throw this.#wrong()
+    if (++this.#depth > DEEPEST) throw this.#syntaxError()
     const yes = this.#binary(0)
-    let found = yes
+    let node = yes
     if (this.#take('if') !== undefined) {
       const when = this.#binary(0)
-      this.#need('else')
-      found = { is: 'choice', when, yes, no: this.#choice() }
+      this.#expect('else')
+      node = { is: 'choice', when, yes, no: this.#choice() }
     }
     this.#depth -= 1
-    return found
+    return node
   }
 
   #binary(level: number): Expression {
@@ -154,66 +153,66 @@ class Parser {
 
   #unary(): Expression {
     if (this.#take('-') !== undefined) return { is: 'negative', of: this.#unary() }
-    let found = this.#primary()
+    let node = this.#primary()
     for (;;) {
       if (this.#take('.') !== undefined) {
         const { kind, text } = this.#next
-        if (kind !== 'name' && kind !== 'number') throw this.#wrong()
+        if (kind !== 'name' && kind !== 'number') throw this.#syntaxError()
         this.#at += 1
         const value = kind === 'number' ? Number(text) : text
-        found = { is: 'member', of: found, at: { is: 'value', value } }
+        node = { is: 'member', of: node, at: { is: 'value', value } }
       } else if (this.#take('[') !== undefined) {
-        found = { is: 'member', of: found, at: this.#choice() }
-        this.#need(']')
+        node = { is: 'member', of: node, at: this.#choice() }
+        this.#expect(']')
       } else if (this.#take('(') !== undefined) {
-        found = { is: 'call', of: found, ...this.#given() }
+        node = { is: 'call', of: node, ...this.#arguments() }
       } else if (this.#take('|') !== undefined) {
         const name = this.#word()
-        const given = this.#take('(') === undefined ? NOTHING : this.#given()
-        found = { is: 'filter', of: found, name, ...given }
+        const given = this.#take('(') === undefined ? NOTHING : this.#arguments()
+        node = { is: 'filter', of: node, name, ...given }
       } else if (this.#take('is') !== undefined) {
         const isNot = this.#take('not') !== undefined
         const name = this.#word()
-        const given = this.#take('(') === undefined ? NOTHING : this.#given()
-        const test: Expression = { is: 'test', of: found, name, ...given }
-        found = isNot ? { is: 'not', of: test } : test
-      } else return found
+        const given = this.#take('(') === undefined ? NOTHING : this.#arguments()
+        const test: Expression = { is: 'test', of: node, name, ...given }
+        node = isNot ? { is: 'not', of: test } : test
+      } else return node
     }
   }
 
-  /** A name, which may have dots: `community.general.json_query`. */
+  /** Parses a name that may contain dots, such as `community.general.json_query`. */
   #word(): string {
     const words: string[] = []
     do {
       const { kind, text } = this.#next
-      if (kind !== 'name') throw this.#wrong()
+      if (kind !== 'name') throw this.#syntaxError()
       this.#at += 1
       words.push(text)
     } while (this.#take('.') !== undefined)
     return words.join('.')
   }
 
-  #given(): Given {
+  #arguments(): Given {
     const given: Expression[] = []
     const named: { [name: string]: Expression } = {}
     while (this.#take(')') === undefined) {
       const isNamed = this.#next.kind === 'name' && this.#tokens[this.#at + 1]?.text === '='
       if (isNamed) {
         const name = this.#word()
-        this.#need('=')
+        this.#expect('=')
         named[name] = this.#choice()
       } else given.push(this.#choice())
-      if (this.#next.text !== ')') this.#need(',')
+      if (this.#next.text !== ')') this.#expect(',')
     }
     return { given, named }
   }
 
   #primary(): Expression {
     const { kind, text } = this.#next
-    if (kind === 'end') throw this.#wrong()
+    if (kind === 'end') throw this.#syntaxError()
     this.#at += 1
     if (kind === 'text') {
-      // Two texts side by side are one.
+      // Jinja concatenates adjacent string literals.
       let value = text
       for (; this.#next.kind === 'text'; this.#at++) value += this.#next.text
       return { is: 'value', value }
@@ -225,24 +224,24 @@ class Parser {
         : { is: 'name', name: text }
     if (text === '(') {
       const inner = this.#choice()
-      this.#need(')')
+      this.#expect(')')
       return inner
     }
     if (text === '[') {
       const items: Expression[] = []
       while (this.#take(']') === undefined) {
         items.push(this.#choice())
-        if (this.#next.text !== ']') this.#need(',')
+        if (this.#next.text !== ']') this.#expect(',')
       }
       return { is: 'list', items }
     }
-    if (text !== '{') throw this.#wrong()
+    if (text !== '{') throw this.#syntaxError()
     const entries: (readonly [Expression, Expression])[] = []
     while (this.#take('}') === undefined) {
       const key = this.#choice()
-      this.#need(':')
+      this.#expect(':')
       entries.push([key, this.#choice()])
-      if (this.#next.text !== '}') this.#need(',')
+      if (this.#next.text !== '}') this.#expect(',')
     }
     return { is: 'map', entries }
   }

@@ -14,17 +14,17 @@ interface Place {
   readonly group?: string
 }
 
-/** @param preserved the mode of the file that is copied. @throws Untold */
-export function placeOf(args: Args, site: Site, what: 'file' | 'folder', preserved?: string): Place {
-  args.only({ unsafe_writes: false })
+/** @param preserved mode of the source file, used for `mode: preserve` */
+export function placeOf(args: Args, task: Site, kind: 'file' | 'folder', preserved?: string): Place {
+  args.requireDefaults({ unsafe_writes: false })
   const given = args.take('mode')
-  const mode = given === 'preserve' ? preserved : modeOf(given, site)
-  // Without root everything belongs to whoever does it.
-  const owner = args.text('owner') ?? site.user
+  const mode = given === 'preserve' ? preserved : modeOf(given, task)
+  // A task that does not run as root creates files owned by its user.
+  const owner = args.text('owner') ?? task.user
   const group = args.text('group')
   if (mode === undefined)
-    site.assume(
-      `no mode is said, and Ansible leaves that of a ${what} that is there: here it becomes ${what === 'file' ? '0644' : '0755'}`,
+    task.assume(
+      `no mode is said, and Ansible leaves that of a ${kind} that is there: here it becomes ${kind === 'file' ? '0644' : '0755'}`,
     )
   return {
     ...(mode !== undefined && { mode }),
@@ -33,7 +33,7 @@ export function placeOf(args: Args, site: Site, what: 'file' | 'folder', preserv
   }
 }
 
-/** '0644', 'u=rw,go=r'. @throws Untold for what depends on the mode that is there */
+/** Converts '0644' or 'u=rw,go=r' to octal. Rejects relative modes such as 'u+x'. */
 function modeOf(value: Json | undefined, { names }: Site): string | undefined {
   if (value === undefined) return undefined
   if (typeof value === 'number')
@@ -42,18 +42,18 @@ function modeOf(value: Json | undefined, { names }: Site): string | undefined {
   if (text === undefined || /^[0-7]{3,4}$|\$\{\{/.test(text)) return text
   const digits: { [who: string]: number } = {}
   for (const part of text.split(',')) {
-    const [, whom = '', bits] = /^([ugoa]+)=([rwx]*)$/.exec(part) ?? []
-    if (bits === undefined) throw new Untold(`mode '${text}' depends on what is there`)
+    const [, classes = '', bits] = /^([ugoa]+)=([rwx]*)$/.exec(part) ?? []
+    if (bits === undefined) throw new Untold(`mode '${text}' depends on the current mode of the file`)
     const digit = ['x', 'w', 'r'].reduce((sum, bit, i) => sum + (bits.includes(bit) ? 2 ** i : 0), 0)
-    for (const who of whom.replace('a', 'ugo')) digits[who] = digit
+    for (const who of classes.replace('a', 'ugo')) digits[who] = digit
   }
   const [user, group, others] = [digits['u'], digits['g'], digits['o']]
   if (user === undefined || group === undefined || others === undefined)
-    throw new Untold(`mode '${text}' depends on what is there`)
+    throw new Untold(`mode '${text}' depends on the current mode of the file`)
   return `0${user}${group}${others}`
 }
 
-/** `visudo -cf %s` @throws Untold */
+/** Converts a `validate` command such as `visudo -cf %s`. */
 function testOf(args: Args): Pick<Exclude<OwnStep['file'], string | undefined>, 'validate'> {
   const command = args.text('validate')
   if (command === undefined) return {}
@@ -61,69 +61,69 @@ function testOf(args: Args): Pick<Exclude<OwnStep['file'], string | undefined>, 
   return { validate: { argv: shellWords(command).map(word => word.replaceAll('%s', '${{ file }}')) } }
 }
 
-/** A path that ends with a slash is the folder that it goes into. */
+/** A destination that ends with a slash is a folder, so the source's file name is appended. */
 function targetOf(path: string, source: string): string {
   return path.endsWith('/') ? `${path}${source.replace(/\/+$/, '').split('/').at(-1) ?? ''}` : path
 }
 
-/** A file beside the playbook; of one whose name differs by host, the folder has to be there. @throws Untold */
-function located(source: string, kind: 'files' | 'templates', { beside, role }: Site): Found {
+/** Finds a file next to the playbook. If the name contains an expression, only the fixed folder prefix must exist. */
+function located(source: string, kind: 'files' | 'templates', { beside: files, role }: Site): Found {
   const fixed = source.includes('${{') ? source.slice(0, source.indexOf('${{')).replace(/[^/]*$/, '') : source
-  const found = beside.find(fixed, kind, role)
+  const found = files.find(fixed, kind, role)
   if (found === undefined) throw new Untold(`there is no '${fixed}'`)
   return fixed === source
     ? found
     : { path: `${found.path}/${source.slice(fixed.length)}`, isFolder: false, mode: '0644' }
 }
 
-const copy: Module = (args, site) => {
+const copy: Module = (args, task) => {
   args.ignore('backup', 'decrypt', 'local_follow')
-  args.only({ force: true, remote_src: false, follow: false, directory_mode: '0755' })
-  const path = args.need('dest', 'path')
+  args.requireDefaults({ force: true, remote_src: false, follow: false, directory_mode: '0755' })
+  const path = args.requireText('dest', 'path')
   const content = args.take('content')
   if (content === undefined) {
-    const source = args.need('src')
-    const { path: from, isFolder, mode } = located(source, 'files', site)
-    if (isFolder) return copiedFolder(path, source, from, args, site)
+    const source = args.requireText('src')
+    const { path: from, isFolder, mode } = located(source, 'files', task)
+    if (isFolder) return copiedFolder(path, source, from, args, task)
     return {
       file: {
         path: targetOf(path, source),
         source: from,
-        ...placeOf(args, site, 'file', mode),
+        ...placeOf(args, task, 'file', mode),
         ...testOf(args),
       },
     }
   }
-  if (typeof content !== 'string') throw new Untold("'content' is no text")
-  const text = wordsOf(content, site.names) ?? ''
-  const place = placeOf(args, site, 'file')
-  // One with a secret would be root's alone.
-  const open = text.includes('secret(') ? { mode: '0644' } : {}
-  return { file: { path, content: text, ...open, ...place, ...testOf(args) } }
+  if (typeof content !== 'string') throw new Untold("'content' is not a string")
+  const text = wordsOf(content, task.names) ?? ''
+  const attributes = placeOf(args, task, 'file')
+  // Set the mode explicitly, because runbook makes files that contain a secret root-only by default.
+  const defaultMode = text.includes('secret(') ? { mode: '0644' } : {}
+  return { file: { path, content: text, ...defaultMode, ...attributes, ...testOf(args) } }
 }
 
-/** Of 'site' the folder itself is copied, of 'site/' what is in it. */
-function copiedFolder(path: string, source: string, from: string, args: Args, site: Site): Made {
+/** As in Ansible, the source 'site' copies the folder itself and 'site/' copies only its contents. */
+function copiedFolder(path: string, source: string, from: string, args: Args, task: Site): Made {
   const to = source.endsWith('/')
     ? path.replace(/\/+$/, '')
     : targetOf(`${path.replace(/\/+$/, '')}/`, source)
-  // What may run here may not there, unless it is said.
-  return { file: { path: to, source: from, mode: '0644', ...placeOf(args, site, 'file') } }
+  // Default to mode 0644, because Ansible does not keep executable bits unless asked to.
+  return { file: { path: to, source: from, mode: '0644', ...placeOf(args, task, 'file') } }
 }
 
-const unarchive: Module = (args, site) => {
-  args.only({ remote_src: false, copy: true, keep_newer: false, decrypt: true, list_files: false })
-  const { path: source } = located(args.need('src'), 'files', site)
-  const path = args.need('dest').replace(/\/+$/, '')
-  const owner = args.text('owner') ?? site.user
+const unarchive: Module = (args, task) => {
+  args.requireDefaults({ remote_src: false, copy: true, keep_newer: false, decrypt: true, list_files: false })
+  const { path: source } = located(args.requireText('src'), 'files', task)
+  const path = args.requireText('dest').replace(/\/+$/, '')
+  const owner = args.text('owner') ?? task.user
   const group = args.text('group')
   const owners = { ...(owner !== undefined && { owner }), ...(group !== undefined && { group }) }
   return { file: { path, source, extract: '.', ...owners } }
 }
 
-const template: Module = (args, site) => {
+const template: Module = (args, task) => {
   args.ignore('backup')
-  args.only({
+  args.requireDefaults({
     force: true,
     follow: false,
     lstrip_blocks: false,
@@ -131,61 +131,66 @@ const template: Module = (args, site) => {
     output_encoding: 'utf-8',
   })
   const trims = args.flag('trim_blocks') ?? true
-  const source = args.need('src')
-  const path = targetOf(args.need('dest', 'path'), source)
-  const { path: from } = located(source, 'templates', site)
-  const text = site.beside.read(from)
+  const source = args.requireText('src')
+  const path = targetOf(args.requireText('dest', 'path'), source)
+  const { path: from } = located(source, 'templates', task)
+  const text = task.beside.read(from)
   if (text === undefined) throw new Untold(`'${from}' cannot be read`)
-  const made = liquidOf(text, site.names, trims)
-  const place = placeOf(args, site, 'file')
-  if (made.text === text && !/\{[{%]/.test(text))
-    return { file: { path, source: from, ...place, ...testOf(args) } }
-  const isSecret = Object.values(made.variables).some(value => value.includes('secret('))
+  const converted = liquidOf(text, task.names, trims)
+  const attributes = placeOf(args, task, 'file')
+  if (converted.text === text && !/\{[{%]/.test(text))
+    return { file: { path, source: from, ...attributes, ...testOf(args) } }
+  const isSecret = Object.values(converted.variables).some(value => value.includes('secret('))
   return {
     template: {
-      source: site.write(source, made.text),
+      source: task.write(source, converted.text),
       path,
       ...(isSecret && { mode: '0644' }),
-      ...place,
-      ...(Object.keys(made.variables).length > 0 && { variables: made.variables }),
+      ...attributes,
+      ...(Object.keys(converted.variables).length > 0 && { variables: converted.variables }),
       ...testOf(args),
     },
   }
 }
 
-const file: Module = (args, site) => {
-  args.only({ recurse: false, follow: true })
-  const path = args.need('path', 'dest', 'name')
+const file: Module = (args, task) => {
+  args.requireDefaults({ recurse: false, follow: true })
+  const path = args.requireText('path', 'dest', 'name')
   const state = args.text('state')
   if (state === 'absent') {
     args.ignore('force', 'mode', 'owner', 'group')
     return { file: { path, state } }
   }
-  if (state === 'directory') return { file: { path, state, ...placeOf(args, site, 'folder') } }
+  if (state === 'directory') return { file: { path, state, ...placeOf(args, task, 'folder') } }
   if (state === 'link') {
     args.ignore('force')
-    return { file: { path, state, target: args.need('src') } }
+    return { file: { path, state, target: args.requireText('src') } }
   }
   throw new Untold(
-    state === undefined || state === 'file' ? 'only owner and mode of a file' : `'state: ${state}'`,
+    state === undefined || state === 'file'
+      ? 'changing only the owner or mode of a file is not supported'
+      : `'state: ${state}'`,
   )
 }
 
-const lineinfile: Module = (args, site) => {
+const lineinfile: Module = (args, task) => {
   args.ignore('backup')
-  args.only({ backrefs: false, firstmatch: false, unsafe_writes: false })
-  const path = args.need('path', 'dest', 'destfile', 'name')
+  args.requireDefaults({ backrefs: false, firstmatch: false, unsafe_writes: false })
+  const path = args.requireText('path', 'dest', 'destfile', 'name')
   const state = args.text('state') ?? 'present'
   const match = args.text('regexp', 'regex')
   const line = args.text('line', 'value')
   const after = args.text('insertafter')
   const create = args.flag('create')
   if (line === undefined || line.trim() === '' || line.includes('\n'))
-    throw new Untold(line === undefined ? "'regexp' without a 'line'" : 'a line that is none or several')
+    throw new Untold(
+      line === undefined ? "'regexp' without a 'line'" : "'line' must be exactly one non-empty line",
+    )
   if (state !== 'present' && state !== 'absent') throw new Untold(`'state: ${state}'`)
-  // With a pattern Ansible does not look at the line.
-  if (state === 'absent' && match !== undefined) throw new Untold("'regexp' and 'line' of what is to go")
-  if (site.user !== undefined) throw new Untold('it is not done by root')
+  // Ansible ignores `line` when it removes by `regexp`, so the two together would behave differently here.
+  if (state === 'absent' && match !== undefined)
+    throw new Untold("'regexp' and 'line' together are not supported with state: absent")
+  if (task.user !== undefined) throw new Untold('this task must run as root to be converted')
   return {
     line: {
       path,
@@ -199,15 +204,21 @@ const lineinfile: Module = (args, site) => {
   }
 }
 
-const get_url: Module = (args, site) => {
+const get_url: Module = (args, task) => {
   args.ignore('timeout', 'tmp_dest', 'http_agent', 'backup')
-  args.only({ force: false, validate_certs: true, decompress: true, use_proxy: true, use_netrc: true })
-  const url = args.need('url')
-  const path = targetOf(args.need('dest'), url.replace(/[?#].*$/, ''))
+  args.requireDefaults({
+    force: false,
+    validate_certs: true,
+    decompress: true,
+    use_proxy: true,
+    use_netrc: true,
+  })
+  const url = args.requireText('url')
+  const path = targetOf(args.requireText('dest'), url.replace(/[?#].*$/, ''))
   const [, sha256, other] =
     /^(?:sha256:([0-9a-fA-F]{64}|\$\{\{[^}]*\}\})|([^]+))$/.exec(args.text('checksum') ?? '') ?? []
-  if (other !== undefined) throw new Untold("a 'checksum' that is no sha256 written out")
-  return { download: { url, path, ...(sha256 !== undefined && { sha256 }), ...placeOf(args, site, 'file') } }
+  if (other !== undefined) throw new Untold("a 'checksum' that is not a literal sha256 is not supported")
+  return { download: { url, path, ...(sha256 !== undefined && { sha256 }), ...placeOf(args, task, 'file') } }
 }
 
 export const fileModules: { readonly [name: string]: Module } = {

@@ -6,73 +6,76 @@ import { readValues } from './yamlValues.ts'
 
 const SECTION = /^\[([^:\]\s]+)(?::(\w+))?\]\s*(?:#.*)?$/
 
-/** Reads an inventory in Ansible's INI form [docs.ansible.com: ansible.builtin.ini inventory]. */
+/** Format reference: "ansible.builtin.ini inventory" on docs.ansible.com. */
 export function readIni(text: string): Inventory | Broken {
   const inventory = emptyInventory()
   let section = 'ungrouped'
-  let holds = 'hosts'
+  let sectionKind = 'hosts'
   for (const [i, raw] of text.split(/\r?\n/).entries()) {
     const line = i + 1
-    const words = raw.trim()
-    if (words === '' || words.startsWith('#') || words.startsWith(';')) continue
-    const head = SECTION.exec(words)
+    const content = raw.trim()
+    if (content === '' || content.startsWith('#') || content.startsWith(';')) continue
+    const head = SECTION.exec(content)
     if (head !== null) {
       section = head[1] ?? ''
-      holds = head[2] ?? 'hosts'
-      if (!['hosts', 'children', 'vars'].includes(holds))
-        return { line, message: `[${section}:${holds}] is no section: :children and :vars are` }
+      sectionKind = head[2] ?? 'hosts'
+      if (!['hosts', 'children', 'vars'].includes(sectionKind))
+        return {
+          line,
+          message: `[${section}:${sectionKind}] is not a valid section: only :children and :vars are allowed`,
+        }
       groupOf(inventory, section)
       continue
     }
-    if (/^\[.*\]$/.test(words)) return { line, message: `'${words}' is no section` }
-    const wrong =
-      holds === 'vars'
-        ? readVar(words, line, groupOf(inventory, section).vars)
-        : holds === 'children'
-          ? readChild(words, section, inventory)
-          : readHost(words, line, section, inventory)
-    if (wrong !== undefined) return { line, message: wrong }
+    if (/^\[.*\]$/.test(content)) return { line, message: `'${content}' is not a valid section header` }
+    const error =
+      sectionKind === 'vars'
+        ? readVar(content, line, groupOf(inventory, section).vars)
+        : sectionKind === 'children'
+          ? readChild(content, section, inventory)
+          : readHost(content, line, section, inventory)
+    if (error !== undefined) return { line, message: error }
   }
   return inventory
 }
 
-function readChild(words: string, parent: string, inventory: Inventory): string | undefined {
-  const [, name] = /^([^\s#]+)\s*(?:#.*)?$/.exec(words) ?? []
-  if (name === undefined) return `'${words}' is no name of a group`
+function readChild(content: string, parent: string, inventory: Inventory): string | undefined {
+  const [, name] = /^([^\s#]+)\s*(?:#.*)?$/.exec(content) ?? []
+  if (name === undefined) return `'${content}' is not a valid group name`
   groupOf(inventory, name)
   groupOf(inventory, parent).children.add(name)
   return undefined
 }
 
-function readVar(words: string, line: number, vars: Values): string | undefined {
-  const at = words.indexOf('=')
-  if (at < 0) return `'${words}' is no NAME=VALUE`
-  vars.set(words.slice(0, at).trim(), { value: literal(words.slice(at + 1).trim()), line })
+function readVar(content: string, line: number, vars: Values): string | undefined {
+  const equalsAt = content.indexOf('=')
+  if (equalsAt < 0) return `'${content}' does not have the form NAME=VALUE`
+  vars.set(content.slice(0, equalsAt).trim(), { value: literal(content.slice(equalsAt + 1).trim()), line })
   return undefined
 }
 
-function readHost(words: string, line: number, section: string, inventory: Inventory): string | undefined {
-  const pieces = wordsBeforeRemark(words)
+function readHost(content: string, line: number, section: string, inventory: Inventory): string | undefined {
+  const pieces = wordsBeforeRemark(content)
   if (pieces === undefined) return 'a quote is not closed'
   const [pattern = '', ...settings] = pieces
   const [, bare = pattern, port] = /^([^:[\]]*(?:\[[^\]]*\][^:[\]]*)*):(\d+)$/.exec(pattern) ?? []
   const names = expand(bare)
-  if (names === undefined) return `'${bare}' is no range of hosts`
-  const wrong = settings.find(one => !/^[^=]+=/.test(one))
-  if (wrong !== undefined) return `'${wrong}' is no NAME=VALUE`
+  if (names === undefined) return `'${bare}' is not a valid host range`
+  const malformed = settings.find(setting => !/^[^=]+=/.test(setting))
+  if (malformed !== undefined) return `'${malformed}' does not have the form NAME=VALUE`
   for (const name of names) {
     const vars = hostOf(inventory, name)
     groupOf(inventory, section).hosts.add(name)
     if (port !== undefined) vars.set('ansible_port', { value: Number(port), line })
-    for (const one of settings) {
-      const at = one.indexOf('=')
-      vars.set(one.slice(0, at), { value: literal(one.slice(at + 1)), line })
+    for (const setting of settings) {
+      const equalsAt = setting.indexOf('=')
+      vars.set(setting.slice(0, equalsAt), { value: literal(setting.slice(equalsAt + 1)), line })
     }
   }
   return undefined
 }
 
-/** What Python would take the text for; what it does not know is the text itself. */
+/** Like Ansible, falls back to the plain string if the text is not a valid Python literal. */
 function literal(text: string): Json {
   if (text === 'True') return true
   if (text === 'False') return false
@@ -80,7 +83,7 @@ function literal(text: string): Json {
   if (/^[+-]?(0|[1-9][0-9_]*)(\.\d+)?$/.test(text)) return Number(text.replaceAll('_', ''))
   const [, quoted] = /^(?:'([^'\\]*)'|"([^"\\]*)")$/.exec(text) ?? []
   if (quoted !== undefined) return quoted
-  // Its lists and maps are those of YAML on one line.
+  // Python lists and dicts can be parsed as YAML flow collections.
   if (!/^(\[.*\]|\{.*\})$/s.test(text)) return text
   const read = readValues(`x: ${text.replaceAll(/\b(True|False|None)\b/g, word => PYTHON[word] ?? word)}`)
   return 'message' in read ? text : (read.get('x')?.value ?? text)

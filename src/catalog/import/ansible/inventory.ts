@@ -1,9 +1,9 @@
 import type { Json } from '../../../plan/step.ts'
 
-/** One value, and where somebody wrote it. */
+/** A variable's value and the place where it is defined. */
 export interface Value {
   readonly value: Json
-  /** Absent: the inventory itself. */
+  /** Undefined if the value is defined in the inventory file itself. */
   readonly file?: string
   readonly line: number
 }
@@ -16,7 +16,7 @@ export interface Group {
   readonly vars: Values
 }
 
-/** An inventory as it is written: who belongs where, and which value stands with whom. */
+/** A parsed Ansible inventory, before variable precedence is applied. */
 export interface Inventory {
   readonly hosts: Map<string, Values>
   readonly groups: Map<string, Group>
@@ -26,46 +26,44 @@ export function emptyInventory(): Inventory {
   return { hosts: new Map(), groups: new Map() }
 }
 
-/** The group of this name, which is made where nobody spoke of it before. */
 export function groupOf({ groups }: Inventory, name: string): Group {
-  const known = groups.get(name)
-  if (known !== undefined) return known
-  const made: Group = { hosts: new Set(), children: new Set(), vars: new Map() }
-  groups.set(name, made)
-  return made
+  const existing = groups.get(name)
+  if (existing !== undefined) return existing
+  const created: Group = { hosts: new Set(), children: new Set(), vars: new Map() }
+  groups.set(name, created)
+  return created
 }
 
 export function hostOf({ hosts }: Inventory, name: string): Values {
-  const known = hosts.get(name) ?? new Map<string, Value>()
-  hosts.set(name, known)
-  return known
+  const existing = hosts.get(name) ?? new Map<string, Value>()
+  hosts.set(name, existing)
+  return existing
 }
 
-/** More hosts than that nobody means by one line. */
 const MOST_HOSTS = 10_000
 
-/** `web[01:03].example.com` is three hosts, `db-[a:c]` too, `[0:10:5]` counts by fives. Undefined: no range that could be meant. */
+/** Expands ranges such as `web[01:03]`, `db-[a:c]` or `[0:10:5]` (step 5). Returns undefined for an invalid range. */
 export function expand(pattern: string): readonly string[] | undefined {
   const [whole, first = '', last = '', step = '1'] = /\[(\w*):(\w+)(?::(\d+))?\]/.exec(pattern) ?? []
   if (whole === undefined) return [pattern]
-  const at = pattern.indexOf(whole)
-  const by = Number(step)
-  const names = by > 0 ? between(first === '' ? '0' : first, last, by) : undefined
+  const offset = pattern.indexOf(whole)
+  const increment = Number(step)
+  const names = increment > 0 ? between(first === '' ? '0' : first, last, increment) : undefined
   return names?.flatMap(
-    name => expand(`${pattern.slice(0, at)}${name}${pattern.slice(at + whole.length)}`) ?? [],
+    name => expand(`${pattern.slice(0, offset)}${name}${pattern.slice(offset + whole.length)}`) ?? [],
   )
 }
 
-function between(first: string, last: string, by: number): readonly string[] | undefined {
+function between(first: string, last: string, increment: number): readonly string[] | undefined {
   const areNumbers = /^\d+$/.test(first) && /^\d+$/.test(last)
   const areLetters = /^[A-Za-z]$/.test(first) && /^[A-Za-z]$/.test(last)
   if (!areNumbers && !areLetters) return undefined
   const [from, to] = areNumbers ? [Number(first), Number(last)] : [first.charCodeAt(0), last.charCodeAt(0)]
-  const count = Math.floor((to - from) / by) + 1
+  const count = Math.floor((to - from) / increment) + 1
   if (!(count > 0 && count <= MOST_HOSTS)) return undefined
   return Array.from({ length: count }, (_, i) => {
-    const at = from + i * by
-    if (areLetters) return String.fromCharCode(at)
-    return first.startsWith('0') ? String(at).padStart(first.length, '0') : String(at)
+    const current = from + i * increment
+    if (areLetters) return String.fromCharCode(current)
+    return first.startsWith('0') ? String(current).padStart(first.length, '0') : String(current)
   })
 }

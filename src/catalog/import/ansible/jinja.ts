@@ -4,9 +4,9 @@ import { isSecretName } from '../secrets.ts'
 import { VAULTED } from './yamlValues.ts'
 
 interface Translated {
-  /** Undefined: nothing of it can be written. */
+  /** Undefined if no part of the value could be converted. */
   readonly value: Json | undefined
-  /** What is missing in it, and why. */
+  /** The parts that were dropped, each with the reason. */
   readonly lost: readonly { readonly path: readonly string[]; readonly why: string }[]
 }
 
@@ -17,48 +17,50 @@ const KNOWN: { readonly [name: string]: string } = {
   ansible_host: 'host.address',
 }
 
-/** Whether this is a value that nobody may see. */
 export function isSecret(name: string, value: Json): boolean {
-  const isNothing = value === null || value === '' || typeof value === 'boolean'
+  const isTrivial = value === null || value === '' || typeof value === 'boolean'
   const isFile = typeof value === 'string' && /^(\/[\w.-]+)+\.(key|pem|crt|pub|asc|gpg)$/.test(value)
-  return value === VAULTED || (isSecretName(name) && !isNothing && !isFile)
+  return value === VAULTED || (isSecretName(name) && !isTrivial && !isFile)
 }
 
-/** A value with its Jinja expressions in our words, and without secrets. */
+/** Converts simple Jinja references in an inventory value to runbook expressions, and drops secrets. */
 export function translated(name: string, value: Json): Translated {
   const lost: { path: readonly string[]; why: string }[] = []
-  const visit = (key: string, one: Json, path: readonly string[]): Json | undefined => {
-    const lose = (why: string): Json | undefined => {
+  const visit = (key: string, current: Json, path: readonly string[]): Json | undefined => {
+    const drop = (why: string): Json | undefined => {
       lost.push({ path, why })
       return undefined
     }
-    if (one === null && path.length === 1) {
-      lose('it has no value: write one, or leave it out')
+    if (current === null && path.length === 1) {
+      drop('it has no value: write one, or leave it out')
       return
     }
-    if (isSecret(key, one)) {
-      lose(SECRET)
+    if (isSecret(key, current)) {
+      drop(SECRET)
       return
     }
-    if (Array.isArray(one))
-      return one.flatMap((item, i) => visit('', item as Json, [...path, String(i)]) ?? [])
-    if (isObject(one))
+    if (Array.isArray(current))
+      return current.flatMap((item, i) => visit('', item as Json, [...path, String(i)]) ?? [])
+    if (isObject(current))
       return Object.fromEntries(
-        Object.entries(one).flatMap(([member, inner]) => {
+        Object.entries(current).flatMap(([member, inner]) => {
           const kept = visit(member, inner, [...path, member])
           return kept === undefined ? [] : [[member, kept]]
         }),
       )
-    if (typeof one !== 'string') return one
-    return wordsOf(one) ?? lose(`'${one}' is more of Jinja than a name: write it anew as an expression`)
+    if (typeof current !== 'string') return current
+    return (
+      wordsOf(current) ??
+      drop(`'${current}' uses more Jinja than a plain variable name: rewrite it as a runbook expression`)
+    )
   }
   return { value: visit(name, value, [name]), lost }
 }
 
 function wordsOf(text: string): string | undefined {
-  const ours = text.replace(
+  const converted = text.replace(
     /\{\{-?\s*([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)\s*-?\}\}/g,
     (_, name: string) => `\${{ ${KNOWN[name] ?? `vars.${name}`} }}`,
   )
-  return /(?<!\$)\{\{|\{%/.test(ours) ? undefined : ours
+  return /(?<!\$)\{\{|\{%/.test(converted) ? undefined : converted
 }

@@ -7,25 +7,24 @@ import { Untold } from './untold.ts'
 
 export interface Translated {
   readonly text: string
-  /** What our template language cannot work out itself. */
+  /** Expressions that Liquid cannot evaluate. The step computes them and passes them in as variables. */
   readonly variables: { readonly [name: string]: string }
 }
 
-/** A template of Ansible's as one of ours that gives the same text. @throws Untold */
-export function liquidOf(source: string, names: Names, trims = true): Translated {
+/** Converts a Jinja template to a Liquid template that produces the same output. */
+export function liquidOf(source: string, names: Names, trimBlocks = true): Translated {
   const text = source.replaceAll('\r\n', '\n')
   if (text.startsWith('#jinja2:')) throw new Untold('a first line with settings for Jinja')
   const ends = /\n*$/.exec(text)?.[0].length ?? 0
-  const nodes = nodesOf(ends > 0 ? text.slice(0, -1) : text, trims)
+  const nodes = nodesOf(ends > 0 ? text.slice(0, -1) : text, trimBlocks)
   const writer = new Writer()
   return { text: writer.all(ended(nodes, ends), names, false), variables: writer.variables }
 }
 
 /**
- * Ansible sees to it that the text ends with as many line ends as the template, whatever its last statement gives. Only where nothing at all is
- * before that, ours stays empty.
- * @param before how many there are before these nodes; absent: there is no text yet
- * @throws Untold where it depends on how often a loop runs
+ * Ansible pads its output to end with as many newlines as the template. This adds the same padding, except to empty
+ * output. Throws if the padding depends on a loop's iteration count.
+ * @param before number of trailing newlines before these nodes, or undefined if there is no output yet
  */
 function ended(nodes: readonly Node[], wanted: number, before?: number): readonly Node[] {
   const last = nodes.at(-1)
@@ -42,7 +41,7 @@ function ended(nodes: readonly Node[], wanted: number, before?: number): readonl
   ]
 }
 
-/** With how many line ends the text may end. */
+/** Returns every possible number of trailing newlines in the output. */
 function endsOf(nodes: readonly Node[], before: number | undefined): ReadonlySet<number | undefined> {
   const last = nodes.at(-1)
   if (last === undefined) return new Set([before])
@@ -51,14 +50,16 @@ function endsOf(nodes: readonly Node[], before: number | undefined): ReadonlySet
   if (last.is === 'set') return around
   if (last.is === 'text') {
     const count = /\n*$/.exec(last.text)?.[0].length ?? 0
-    return count < last.text.length ? new Set([count]) : new Set([...around].map(one => (one ?? 0) + count))
+    return count < last.text.length
+      ? new Set([count])
+      : new Set([...around].map(newlines => (newlines ?? 0) + count))
   }
   const bodies =
     last.is === 'for' ? [last.body, []] : [...last.branches.map(({ body }) => body), last.otherwise ?? []]
-  return new Set(bodies.flatMap(body => [...around].flatMap(one => [...endsOf(body, one)])))
+  return new Set(bodies.flatMap(body => [...around].flatMap(newlines => [...endsOf(body, newlines)])))
 }
 
-/** A value that our templates name as expressions do: 'vars.port', 'host.name'. */
+/** Matches a variable path that is valid in both Liquid and CEL, such as 'vars.port'. */
 const PATH = String.raw`[A-Za-z_]\w*(?:\.[A-Za-z_]\w*|\[(?:\d+|"[^"\\]*")\])*`
 const WORD = String.raw`(?:${PATH}|"[^"\\]*"|-?\d+(?:\.\d+)?)`
 const COMPARISON = String.raw`(?:${PATH}|${WORD} (?:==|!=|<|>|<=|>=) ${WORD})`
@@ -70,71 +71,70 @@ const isJoined = new RegExp(String.raw`^(${PATH})\.join\(("[^"\\]*")\)$`)
 class Writer {
   readonly variables: { [name: string]: string } = {}
 
-  /** @param isInner within a loop, whose names only the template knows */
-  all(nodes: readonly Node[], around: Names, isInner: boolean): string {
+  all(nodes: readonly Node[], around: Names, isInLoop: boolean): string {
     let names = around
     return nodes
       .map(node => {
-        if (node.is !== 'set') return this.#one(node, names, isInner)
+        if (node.is !== 'set') return this.#node(node, names, isInLoop)
         const [{ name, to }, known] = [node, names]
-        if (isInner) throw new Untold("'set' within a statement")
+        if (isInLoop) throw new Untold("'set' within a statement")
         const meaning = meaningOf(to, known)
-        names = asked => (asked === name ? meaning : known(asked))
+        names = lookup => (lookup === name ? meaning : known(lookup))
         return ''
       })
       .join('')
   }
 
-  #one(node: Exclude<Node, { is: 'set' }>, names: Names, isInner: boolean): string {
+  #node(node: Exclude<Node, { is: 'set' }>, names: Names, isInLoop: boolean): string {
     if (node.is === 'text') return /\{[{%]/.test(node.text) ? `{% raw %}${node.text}{% endraw %}` : node.text
     if (node.is === 'print') {
       if (node.expression.trim() === 'ansible_managed') return 'Ansible managed'
-      const one = printed(meaningOf(node.expression, names))
-      if ((one.values ?? []).some(value => typeof value === 'string' && value.endsWith('\n')))
+      const translated = printed(meaningOf(node.expression, names))
+      if ((translated.values ?? []).some(value => typeof value === 'string' && value.endsWith('\n')))
         throw new Untold(`'${node.expression.trim()}' ends with a line end`)
-      const [, known] = /^(?:"([^"\\{]*)"|\d+)$/.exec(one.cel) ?? []
-      if (known !== undefined || /^\d+$/.test(one.cel)) return known ?? one.cel
-      const [, list, by] = isJoined.exec(one.cel) ?? []
-      if (isInner && list !== undefined) return `{{ ${list} | join: ${by ?? ''} }}`
-      return `{{ ${isPath.test(one.cel) ? one.cel : this.#variable(node.expression, one, isInner)} }}`
+      const [, known] = /^(?:"([^"\\{]*)"|\d+)$/.exec(translated.cel) ?? []
+      if (known !== undefined || /^\d+$/.test(translated.cel)) return known ?? translated.cel
+      const [, list, by] = isJoined.exec(translated.cel) ?? []
+      if (isInLoop && list !== undefined) return `{{ ${list} | join: ${by ?? ''} }}`
+      return `{{ ${isPath.test(translated.cel) ? translated.cel : this.#variable(node.expression, translated, isInLoop)} }}`
     }
-    return node.is === 'if' ? this.#choice(node, names, isInner) : this.#loop(node, names, isInner)
+    return node.is === 'if' ? this.#choice(node, names, isInLoop) : this.#loop(node, names, isInLoop)
   }
 
-  #choice({ branches, otherwise = [] }: Node & { is: 'if' }, names: Names, isInner: boolean): string {
+  #choice({ branches, otherwise = [] }: Node & { is: 'if' }, names: Names, isInLoop: boolean): string {
     let text = ''
     for (const { when, body } of branches) {
-      const one = truthOf(meaningOf(when, names))
-      if (one.cel === 'false') continue
-      if (one.cel === 'true') {
-        const always = this.#body(body, names, isInner)
+      const translated = truthOf(meaningOf(when, names))
+      if (translated.cel === 'false') continue
+      if (translated.cel === 'true') {
+        const always = this.#body(body, names, isInLoop)
         return text === '' ? always : `${text}{% else %}${always}{% endif %}`
       }
-      text += `{% ${text === '' ? 'if' : 'elsif'} ${this.#condition(when, one, isInner)} %}${this.#body(body, names, isInner)}`
+      text += `{% ${text === '' ? 'if' : 'elsif'} ${this.#condition(when, translated, isInLoop)} %}${this.#body(body, names, isInLoop)}`
     }
-    const last = this.#body(otherwise, names, isInner)
+    const last = this.#body(otherwise, names, isInLoop)
     if (text === '') return last
     return `${text}${otherwise.length === 0 ? '' : `{% else %}${last}`}{% endif %}`
   }
 
-  /** A 'set' there would hold only there. */
-  #body(nodes: readonly Node[], names: Names, isInner: boolean): string {
+  /** Rejects `set` inside a block, because Jinja and Liquid scope it differently. */
+  #body(nodes: readonly Node[], names: Names, isInLoop: boolean): string {
     if (nodes.some(({ is }) => is === 'set')) throw new Untold("'set' within a statement")
-    return this.all(nodes, names, isInner)
+    return this.all(nodes, names, isInLoop)
   }
 
-  #condition(source: string, one: Meaning, isInner: boolean): string {
-    const { cel } = one
+  #condition(source: string, translated: Meaning, isInLoop: boolean): string {
+    const { cel } = translated
     const [, not] = /^!(.*)$/.exec(cel) ?? []
     if (not !== undefined && isPath.test(not)) return `${not} == false`
     if (isAll.test(cel) || isAny.test(cel)) return inLiquid(cel)
-    return this.#variable(source, one, isInner)
+    return this.#variable(source, translated, isInLoop)
   }
 
-  #loop({ names: own, of, body }: Node & { is: 'for' }, names: Names, isInner: boolean): string {
+  #loop({ names: loopVariables, of, body }: Node & { is: 'for' }, names: Names, isInLoop: boolean): string {
     const [, map] = /^([^]+)\.items\(\)$/.exec(of) ?? []
     const list = there(meaningOf(map ?? of, names))
-    const [first = '', second] = own
+    const [first = '', second] = loopVariables
     if (list.cel === '[]') return ''
     if (
       kindOf(list) !== (map === undefined ? 'list' : 'map') ||
@@ -146,19 +146,19 @@ class Writer {
     )
     const name = second === undefined ? first : 'pair'
     const at = (i: number): readonly Json[] => items.map(item => (item as readonly Json[])[i] ?? null)
-    const inner: Names = asked => {
-      if (asked === 'loop') return { cel: 'forloop', values: [LOOP] }
-      if (second === undefined) return asked === first ? { cel: first, values: items } : names(asked)
-      if (asked === first) return { cel: 'pair[0]', values: at(0) }
-      return asked === second ? { cel: 'pair[1]', values: at(1) } : names(asked)
+    const inner: Names = lookup => {
+      if (lookup === 'loop') return { cel: 'forloop', values: [LOOP] }
+      if (second === undefined) return lookup === first ? { cel: first, values: items } : names(lookup)
+      if (lookup === first) return { cel: 'pair[0]', values: at(0) }
+      return lookup === second ? { cel: 'pair[1]', values: at(1) } : names(lookup)
     }
-    const source = isPath.test(list.cel) ? list.cel : this.#variable(of, list, isInner)
+    const source = isPath.test(list.cel) ? list.cel : this.#variable(of, list, isInLoop)
     return `{% for ${name} in ${source} %}${this.#body(body, inner, true)}{% endfor %}`
   }
 
-  /** @throws Untold within a loop, whose names expressions of the playbook do not know */
-  #variable(source: string, { cel }: Meaning, isInner: boolean): string {
-    if (isInner) throw new Untold(`'${source.trim()}' within a loop`)
+  /** Moves an expression into a step variable. Not possible inside a loop, whose variables exist only in the template. */
+  #variable(source: string, { cel }: Meaning, isInLoop: boolean): string {
+    if (isInLoop) throw new Untold(`'${source.trim()}' within a loop`)
     const words = source
       .replaceAll(/\W+/g, '_')
       .replaceAll(/^_+|_+$/g, '')
@@ -171,7 +171,7 @@ class Writer {
   }
 }
 
-/** All of one operator: brackets say nothing. */
+/** Dropping parentheses is safe because the condition uses only `&&` or only `||`. */
 function inLiquid(cel: string): string {
   return cel.replaceAll(/"[^"]*"|[()]|&&|\|\|/g, sign => SIGNS[sign] ?? sign)
 }

@@ -1,37 +1,35 @@
 import type { Json } from '../../../plan/step.ts'
 import { Untold } from './untold.ts'
 
-/** What something of Ansible's is in our words. */
+/** A Jinja expression translated to CEL, with what is known about its value at import time. */
 export interface Meaning {
-  /** An expression of ours: 'vars.port'. */
+  /** The CEL source, such as 'vars.port'. */
   readonly cel: string
-  /** It has to stand in brackets beside an operator. */
-  readonly isLoose?: true
-  /** All that it may be, on any host and for any item. Absent: nobody knows. */
+  readonly needsParentheses?: true
+  /** Possible values across all hosts and loop items. Undefined if they are unknown. */
   readonly values?: readonly Json[]
-  /** On some hosts or in some items there is no such thing, or in none. */
+  /** Set if the variable is undefined on some or on all hosts or loop items. */
   readonly missing?: 'some' | 'all'
-  /** Where the value has to come from, since it is not copied. */
+  /** True if the expression reads a secret from the environment. */
   readonly isSecret?: true
-  /** Of what nobody sets: notes that it has to be given. */
+  /** For an undefined variable: records that the user must supply a value. */
   readonly ask?: () => void
-  /** What a machine says of itself, and how we ask whether it is this. */
-  readonly isIt?: (value: string) => string | undefined
-  /** The key that it was meant for is left out. */
+  /** For the OS family or distribution: builds the CEL test for one of Ansible's names, such as 'Debian'. */
+  readonly testMachineType?: (value: string) => string | undefined
+  /** True for Ansible's `omit`, which leaves a module argument unset. */
   readonly isOmitted?: true
 }
 
-/** What a name means where the expression stands. @throws Untold */
+/** Resolves an Ansible variable name in the current scope. Throws if the variable cannot be translated. */
 export type Names = (name: string) => Meaning
 
 export type Kind = 'text' | 'number' | 'truth' | 'list' | 'map' | 'nothing' | 'open' | 'mixed'
 
-/** A value in a message, or where a text is meant. */
 export function shown(value: Json | undefined): string {
   return typeof value === 'string' ? value : value === undefined ? '' : JSON.stringify(value)
 }
 
-/** Of what kind all its values are. */
+/** Returns the kind shared by all possible values: 'open' if unknown, 'mixed' if they differ. */
 export function kindOf({ values }: Meaning): Kind {
   if (values === undefined) return 'open'
   const [first = 'open', ...others] = new Set(values.map(kindOfValue))
@@ -40,77 +38,79 @@ export function kindOf({ values }: Meaning): Kind {
 
 function kindOfValue(value: Json): Kind {
   if (value === null) return 'nothing'
-  // It is made of others.
+  // A string that consists of a single expression can evaluate to any type.
   if (typeof value === 'string') return /^\s*\$?\{\{(?:(?!\}\})[^])*\}\}\s*$/.test(value) ? 'open' : 'text'
   if (typeof value === 'number') return 'number'
   if (typeof value === 'boolean') return 'truth'
   return Array.isArray(value) ? 'list' : 'map'
 }
 
-/** A value that is written out. */
 export function literal(value: Json): Meaning {
   return { cel: celOf(value), values: [value], ...(typeof value === 'number' && value < 0 && LOOSE) }
 }
 
-export const LOOSE = { isLoose: true } as const
+export const LOOSE = { needsParentheses: true } as const
 
 function celOf(value: Json): string {
-  if (Array.isArray(value)) return `[${value.map(one => celOf(one as Json)).join(', ')}]`
+  if (Array.isArray(value)) return `[${value.map(item => celOf(item as Json)).join(', ')}]`
   if (typeof value === 'object' && value !== null)
     return `{${Object.entries(value)
-      .map(([key, one]) => `${JSON.stringify(key)}: ${celOf(one)}`)
+      .map(([key, item]) => `${JSON.stringify(key)}: ${celOf(item)}`)
       .join(', ')}}`
   return JSON.stringify(value)
 }
 
-/** As an operand. */
-export function operand({ cel, isLoose }: Meaning): string {
-  return isLoose ? `(${cel})` : cel
+export function operand({ cel, needsParentheses }: Meaning): string {
+  return needsParentheses ? `(${cel})` : cel
 }
 
-/** Beside '&&' and '||', which a comparison needs no brackets for. */
+/** Adds parentheses where an operand of `&&` or `||` needs them. Comparisons need none. */
 export function term(cel: string): string {
   return /&&|\|\||\?/.test(cel) ? `(${cel})` : cel
 }
 
-/** What Python takes for true: all but false, nothing, 0 and what is empty. @throws Untold */
-export function truthOf(one: Meaning): Meaning {
-  told(one)
+/** Applies Python's truthiness rules: false, 0 and empty values are false. */
+export function truthOf(value: Meaning): Meaning {
+  told(value)
   const truth = (cel: string): Meaning => ({ cel, ...LOOSE, values: [true, false] })
-  switch (kindOf(one)) {
+  switch (kindOf(value)) {
     case 'truth':
     case 'open':
-      return one
+      return value
     case 'text':
-      return truth(`${operand(one)} != ""`)
+      return truth(`${operand(value)} != ""`)
     case 'number':
-      return truth(`${operand(one)} != 0`)
+      return truth(`${operand(value)} != 0`)
     case 'list':
     case 'map':
-      return truth(`size(${one.cel}) > 0`)
+      return truth(`size(${value.cel}) > 0`)
     default:
-      throw new Untold(`whether '${one.cel}' is true depends on the host`)
+      throw new Untold(`whether '${value.cel}' is true depends on the host`)
   }
 }
 
-/** What it is in a text, where Python writes `True` and not `true`. @throws Untold */
-export function printed(one: Meaning): Meaning {
-  told(one)
-  const kind = kindOf(one)
-  if (kind === 'truth') return { cel: `${operand(one)} ? "True" : "False"`, ...LOOSE, values: ['True'] }
-  if (kind === 'text' || kind === 'number' || kind === 'open') return one
-  throw new Untold(`'${one.cel}' is ${kind === 'mixed' ? 'not the same everywhere' : `a ${kind}`} in a text`)
+/** Converts a value for use in a string the way Python prints it, so a boolean becomes `True` or `False`. */
+export function printed(value: Meaning): Meaning {
+  told(value)
+  const kind = kindOf(value)
+  if (kind === 'truth') return { cel: `${operand(value)} ? "True" : "False"`, ...LOOSE, values: ['True'] }
+  if (kind === 'text' || kind === 'number' || kind === 'open') return value
+  throw new Untold(
+    `'${value.cel}' is ${kind === 'mixed' ? 'not the same everywhere' : `a ${kind}`} in a text`,
+  )
 }
 
-/** @throws Untold unless there is a value everywhere */
-export function there(one: Meaning): Meaning {
-  if (one.isOmitted) throw new Untold("'omit' stands alone")
-  if (one.ask !== undefined) one.ask()
-  else if (one.missing !== undefined) throw new Untold(`'${one.cel}' is not there everywhere`)
-  return one
+export function there(value: Meaning): Meaning {
+  if (value.isOmitted) throw new Untold("'omit' must be the whole value")
+  if (value.ask !== undefined) value.ask()
+  else if (value.missing !== undefined) throw new Untold(`'${value.cel}' is not defined on every host`)
+  return value
 }
 
-function told(one: Meaning): void {
-  there(one)
-  if (one.isIt !== undefined) throw new Untold('what a machine is has other names here')
+function told(value: Meaning): void {
+  there(value)
+  if (value.testMachineType !== undefined)
+    throw new Untold(
+      'the OS family or distribution can only be compared, because runbook uses different names for them',
+    )
 }

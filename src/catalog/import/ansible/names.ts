@@ -8,20 +8,20 @@ import { partsOf, valueOf } from './texts.ts'
 import { Untold } from './untold.ts'
 import { VAULTED } from './yamlValues.ts'
 
-/** Stands for all names of a file that is encrypted as a whole. */
+/** Wildcard secret name for a fully encrypted vault file, whose variable names are unknown. */
 export const ENCRYPTED = '*'
 
 export type Values = { readonly [name: string]: Json }
 
-/** What is known of the hosts: their own values, those of their roles, and who is in which. */
+/** The imported hosts with their variables and roles. */
 export interface Hosts {
-  /** By host, in our words. */
+  /** Converted variables per host, including those from its roles. */
   readonly values: { readonly [host: string]: Values }
   readonly roles: { readonly [role: string]: readonly string[] }
   readonly names: readonly string[]
 }
 
-/** By what their /etc/os-release says. Steps run on Linux: others have none. */
+/** Maps Ansible's OS families to IDs in /etc/os-release. Non-Linux families are empty, since steps only run on Linux. */
 const FAMILIES: { readonly [family: string]: readonly string[] } = {
   Alpine: ['alpine'],
   Archlinux: ['arch', 'manjaro'],
@@ -48,7 +48,7 @@ const DISTRIBUTIONS: { readonly [name: string]: string } = {
 
 const text = (cel: string): Meaning => ({ cel, values: ['text'] })
 
-/** What Ansible itself knows of a host. */
+/** Translates Ansible's built-in variables and facts. Returns undefined for a user-defined name. */
 function ownName(name: string, hosts: Hosts): Meaning | undefined {
   switch (name) {
     case 'inventory_hostname':
@@ -81,7 +81,7 @@ function ownName(name: string, hosts: Hosts): Meaning | undefined {
     case 'ansible_os_family':
       return {
         cel: 'machine.distribution',
-        isIt: value => {
+        testMachineType: value => {
           const family = FAMILIES[value]
           if (family?.length === 0) return 'false'
           return family && `machine.distribution in ${JSON.stringify(family).replaceAll(',', ', ')}`
@@ -90,34 +90,34 @@ function ownName(name: string, hosts: Hosts): Meaning | undefined {
     case 'ansible_distribution':
       return {
         cel: 'machine.distribution',
-        isIt: value => {
-          const one = DISTRIBUTIONS[value]
-          return one && `machine.distribution == ${JSON.stringify(one)}`
+        testMachineType: value => {
+          const id = DISTRIBUTIONS[value]
+          return id && `machine.distribution == ${JSON.stringify(id)}`
         },
       }
   }
   if (name.startsWith('ansible_') || ['hostvars', 'playbook_dir', 'role_path', 'role_name'].includes(name))
-    throw new Untold(`'${name}' is known to Ansible alone`)
+    throw new Untold(`'${name}' is an Ansible variable without a runbook equivalent`)
   return undefined
 }
 
-/** The values of one playbook, and what their names mean in it. */
+/** Collects the variables of an Ansible playbook and resolves references to them. */
 export class Vars {
-  /** In our words. Null: it has to be given. */
+  /** Converted playbook-level variables. Null marks a value that the user must supply. */
   readonly all: { [name: string]: Json }
-  /** Why a value is not there, though somebody sets it. */
+  /** Variables that could not be converted, each with the reason. */
   readonly lost = new Map<string, string>()
-  /** Secrets that are read from the environment. */
+  /** Names of the secret variables, which will be read from the environment. */
   readonly secrets = new Set<string>()
-  /** What tasks find out. */
+  /** Variables that tasks set at run time with `register` or `set_fact`. */
   readonly found = new Set<string>()
-  /** Asked for, and set by nobody. */
+  /** Variables that are used but never defined. */
   asked = new Set<string>()
-  /** The values of the hosts that the play is for. */
+  /** Variables of the hosts that the current play targets. */
   here: readonly Values[]
   readonly #hosts: Hosts
-  /** Defaults of roles: they may be replaced. */
-  readonly #weak = new Set<string>()
+  /** Names that come from role defaults and may be overridden. */
+  readonly #defaults = new Set<string>()
 
   constructor(vars: Values, hosts: Hosts) {
     this.all = { ...vars }
@@ -126,66 +126,69 @@ export class Vars {
   }
 
   readonly names: Names = name => {
-    const own = ownName(name, this.#hosts)
-    if (own !== undefined) return own
+    const builtin = ownName(name, this.#hosts)
+    if (builtin !== undefined) return builtin
     if (this.found.has(name))
       throw new Untold(`'${name}' is what an earlier task found: ask for it with 'facts'`)
     const isSet = Object.hasOwn(this.all, name) || this.here.some(values => Object.hasOwn(values, name))
-    // What nobody sets openly stands in the file that is encrypted as a whole.
+    // If there is an encrypted vault file, assume that it defines every otherwise unknown variable.
     if (this.secrets.has(name) || (this.secrets.has(ENCRYPTED) && !isSet && !this.lost.has(name)))
       return { cel: `secret("env:${name.toUpperCase()}")`, isSecret: true, values: ['text'] }
     const why = this.lost.get(name)
     if (why !== undefined) throw new Untold(`'${name}' is not carried over: ${why}`)
     const cel = `vars.${name}`
-    const of = this.here.flatMap(values =>
-      Object.hasOwn(values, name) ? this.#meant(values[name] ?? null) : [],
+    const hostValues = this.here.flatMap(values =>
+      Object.hasOwn(values, name) ? this.#resolveReferences(values[name] ?? null) : [],
     )
     if (Object.hasOwn(this.all, name) && this.all[name] !== null)
-      return { cel, values: [...this.#meant(this.all[name] ?? null), ...of] }
-    if (of.length === 0) return { cel, missing: 'all', ask: () => void this.asked.add(name) }
-    // Where a host lacks what a step needs, `validate` says so.
-    return { cel, values: of, ...(of.length < this.here.length && { missing: 'some', ask: () => undefined }) }
+      return { cel, values: [...this.#resolveReferences(this.all[name] ?? null), ...hostValues] }
+    if (hostValues.length === 0) return { cel, missing: 'all', ask: () => void this.asked.add(name) }
+    // Leave it to `runbook validate` to report hosts that lack this variable.
+    return {
+      cel,
+      values: hostValues,
+      ...(hostValues.length < this.here.length && { missing: 'some', ask: () => undefined }),
+    }
   }
 
-  /** What a value is that names another one. */
-  #meant(value: Json, depth = 0): readonly Json[] {
+  /** Follows references to other variables and returns all values that they can lead to. */
+  #resolveReferences(value: Json, depth = 0): readonly Json[] {
     const [, name = ''] = /^\$\{\{ vars\.(\w+) \}\}$/.exec(shown(value)) ?? []
     const all = [this.all, ...this.here].flatMap(values =>
       Object.hasOwn(values, name) ? [values[name] ?? null] : [],
     )
     return name === '' || all.length === 0 || depth > 9
       ? [value]
-      : all.flatMap(one => this.#meant(one, depth + 1))
+      : all.flatMap(target => this.#resolveReferences(target, depth + 1))
   }
 
   /**
-   * Takes up values of a play or a role.
-   * @param isWeak they are defaults
-   * @returns those that mean something else than the same name does elsewhere, for the tasks below alone
+   * Adds the variables of a play or role.
+   * @returns the variables that conflict with an existing definition, which the caller must keep local
    */
-  declare(values: Values, isWeak: boolean): Values {
-    const own: { [name: string]: Json } = {}
+  declare(values: Values, isDefault: boolean): Values {
+    const conflicting: { [name: string]: Json } = {}
     const added: string[] = []
     for (const [name, value] of Object.entries(values)) {
       if (name.startsWith('ansible_')) continue
       if (isSecret(name, value)) this.secrets.add(name)
       else if (value === null || this.secrets.has(name)) continue
-      else if (this.#isFree(name, isWeak)) {
+      else if (this.#canBeGlobal(name, isDefault)) {
         this.all[name] = value
         added.push(name)
-        if (isWeak) this.#weak.add(name)
-      } else if (isWeak && !this.#weak.has(name)) continue
-      else if (canonical(this.all[name] ?? null) !== canonical(value)) own[name] = value
+        if (isDefault) this.#defaults.add(name)
+      } else if (isDefault && !this.#defaults.has(name)) continue
+      else if (canonical(this.all[name] ?? null) !== canonical(value)) conflicting[name] = value
     }
-    // One that cannot be carried over may be what others are made of.
+    // Repeat until stable, because a variable that cannot be converted also invalidates those that refer to it.
     for (let before = -1; before !== this.lost.size;) {
       before = this.lost.size
-      for (const name of added) this.#carry(name, values[name] ?? null)
+      for (const name of added) this.#convert(name, values[name] ?? null)
     }
-    return own
+    return conflicting
   }
 
-  #carry(name: string, value: Json): void {
+  #convert(name: string, value: Json): void {
     if (this.lost.has(name)) return
     try {
       this.all[name] = valueOf(value, this.names)
@@ -196,31 +199,33 @@ export class Vars {
     }
   }
 
-  /** What hosts and roles say wins over a value for all, as it does over defaults. */
-  #isFree(name: string, isWeak: boolean): boolean {
+  /**
+   * True if the name can become a playbook-level variable. Host variables override those, which is only right for
+   * defaults.
+   */
+  #canBeGlobal(name: string, isDefault: boolean): boolean {
     const isOfHosts = Object.values(this.#hosts.values).some(values => Object.hasOwn(values, name))
-    return !Object.hasOwn(this.all, name) && (isWeak || !isOfHosts)
+    return !Object.hasOwn(this.all, name) && (isDefault || !isOfHosts)
   }
 }
 
-/** Names with values that hold only here: each stands for what it is. */
-export function withOwn(own: Values, names: Names): Names {
-  if (Object.keys(own).length === 0) return names
-  const known = new Map<string, Meaning>()
-  const open = new Set<string>()
-  const inner: Names = name => {
-    // One that is made of itself means the one outside.
-    if (!Object.hasOwn(own, name) || open.has(name)) return names(name)
-    open.add(name)
-    const made = known.get(name) ?? written(own[name] ?? null, inner)
-    open.delete(name)
-    known.set(name, made)
-    return made
+/** Returns a resolver that inlines the given variables and falls back to the outer scope. */
+export function withOwn(locals: Values, outer: Names): Names {
+  if (Object.keys(locals).length === 0) return outer
+  const cache = new Map<string, Meaning>()
+  const resolving = new Set<string>()
+  const resolve: Names = name => {
+    // A variable that refers to its own name gets the value from the outer scope.
+    if (!Object.hasOwn(locals, name) || resolving.has(name)) return outer(name)
+    resolving.add(name)
+    const resolved = cache.get(name) ?? written(locals[name] ?? null, resolve)
+    resolving.delete(name)
+    cache.set(name, resolved)
+    return resolved
   }
-  return inner
+  return resolve
 }
 
-/** A value as an expression. @throws Untold */
 function written(value: Json, names: Names): Meaning {
   if (typeof value !== 'string') {
     if (JSON.stringify(value).includes('{{')) throw new Untold('a list or map with expressions in it')
@@ -230,17 +235,16 @@ function written(value: Json, names: Names): Meaning {
   const parts = partsOf(value).map(part =>
     typeof part === 'string' ? literal(part) : meaningOf(part.expression, names),
   )
-  const [only, ...more] = parts
-  if (only === undefined) return literal('')
-  if (more.length === 0) return only
+  const [first, ...others] = parts
+  if (first === undefined) return literal('')
+  if (others.length === 0) return first
   const texts = parts.map(part => {
-    const shown = printed(part)
-    return kindOf(shown) === 'text' ? operand(shown) : `string(${shown.cel})`
+    const printable = printed(part)
+    return kindOf(printable) === 'text' ? operand(printable) : `string(${printable.cel})`
   })
-  return { cel: texts.join(' + '), isLoose: true, values: ['text'] }
+  return { cel: texts.join(' + '), needsParentheses: true, values: ['text'] }
 }
 
-/** The values of each host, those of its roles among them. */
 export function valuesOfHosts(
   hosts: { readonly [name: string]: { readonly roles?: readonly string[]; readonly vars?: object } },
   roles: { readonly [name: string]: { readonly vars?: object } } = {},
@@ -253,7 +257,6 @@ export function valuesOfHosts(
   )
 }
 
-/** A map of YAML, or nothing. */
 export function mapOf(value: Json | undefined): Values {
   return isObject(value) ? value : {}
 }

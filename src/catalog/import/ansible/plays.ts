@@ -19,36 +19,34 @@ import { Untold } from './untold.ts'
 
 type Translated = Extract<Imported, { draft: unknown }>
 
-/** What is there besides the playbook. */
 export interface Surroundings {
   readonly name: string
   readonly head: readonly string[]
   readonly beside: Beside
-  /** The inventory, translated. Absent: the hosts are to be filled in. */
+  /** The converted inventory. Without it, the user has to fill in the hosts. */
   readonly hosts?: { readonly inventory: Inventory; readonly beside: ValuesBeside } & Translated
 }
 
 export interface ImportedPlays {
   readonly draft: Translated['draft']
   readonly said: readonly Said[]
-  /** Templates of ours, by where they belong. */
+  /** Contents of the converted templates, by output path. */
   readonly templates: ReadonlyMap<string, string>
 }
 
-/** Keys of a play that are read, or that change nothing here. */
 const KNOWN = new Set(
   `any_errors_fatal become become_method become_user collections diff environment force_handlers gather_facts gather_subset
   gather_timeout handlers hosts max_fail_percentage name no_log order post_tasks pre_tasks remote_user roles serial strategy tags
   tasks vars vars_files vars_prompt`.split(/\s+/),
 )
 
-/** Translates a playbook of Ansible's, with its inventory where that is given. Pure. Secrets are neither copied nor told. */
-export function importPlays(text: string, around: Surroundings): ImportedPlays | Broken {
+/** Converts an Ansible playbook, optionally with its inventory. Secrets are never copied or printed. */
+export function importPlays(text: string, options: Surroundings): ImportedPlays | Broken {
   const source = sourceOf(text)
   if ('message' in source) {
     const line = text.split('\n')[source.line - 1] ?? ''
     return /[:-] +\{\{/.test(line)
-      ? { ...source, message: "a value that begins with '{{' stands in quotes" }
+      ? { ...source, message: "a value that begins with '{{' must be put in quotes" }
       : source
   }
   const items = Array.isArray(source.value) ? (source.value as readonly Json[]).map(mapOf) : []
@@ -56,14 +54,17 @@ export function importPlays(text: string, around: Surroundings): ImportedPlays |
     items.length > 0 &&
     !items.some(item => Object.keys(item).some(key => /^hosts$|import_playbook$/.test(key)))
   if (isOfTasks)
-    return { line: 1, message: "these are tasks without 'hosts': name the playbook that they belong to" }
-  const plays = new Plays(around)
+    return {
+      line: 1,
+      message: "this file holds tasks without 'hosts': import the playbook that includes it instead",
+    }
+  const plays = new Plays(options)
   const steps = plays.all({ source, path: [] })
   return plays.done(steps)
 }
 
 class Plays {
-  readonly #around: Surroundings
+  readonly #options: Surroundings
   readonly #playbook: Playbook
   readonly #known: Hosts
   readonly #vars: Vars
@@ -72,13 +73,13 @@ class Plays {
   #depth = 0
   #becomes = false
 
-  constructor(around: Surroundings) {
-    this.#around = around
-    const { hosts } = around
+  constructor(options: Surroundings) {
+    this.#options = options
+    const { hosts } = options
     this.#playbook =
       hosts === undefined
-        ? ({ runbook: 1, name: around.name, hosts: {}, steps: [] } as unknown as Playbook)
-        : { ...hosts.draft.playbook, name: around.name }
+        ? ({ runbook: 1, name: options.name, hosts: {}, steps: [] } as unknown as Playbook)
+        : { ...hosts.draft.playbook, name: options.name }
     const { roles = {}, vars = {} } = this.#playbook
     const names = Object.keys(this.#playbook.hosts)
     const inRole = (role: string): readonly string[] =>
@@ -99,14 +100,15 @@ class Plays {
       for (const [name, { value }] of values)
         if (name.startsWith('ansible_')) continue
         else if (isSecret(name, value)) this.#vars.secrets.add(name)
-        else if (!this.#isThere(name)) this.#vars.lost.set(name, 'it is more of Jinja than a name')
+        else if (!this.#isDefined(name))
+          this.#vars.lost.set(name, 'it uses more Jinja than a plain variable name')
     this.#tasks = new Tasks(this.#vars, (name, text) => this.#write(name, text))
   }
 
-  #isThere(name: string): boolean {
+  #isDefined(name: string): boolean {
     const { vars = {}, hosts, roles = {} } = this.#playbook
-    return [{ vars }, ...Object.values(hosts), ...Object.values(roles)].some(one =>
-      Object.hasOwn(one.vars ?? {}, name),
+    return [{ vars }, ...Object.values(hosts), ...Object.values(roles)].some(scope =>
+      Object.hasOwn(scope.vars ?? {}, name),
     )
   }
 
@@ -120,22 +122,22 @@ class Plays {
     }
   }
 
-  /** @param spot a list of plays */
-  all(spot: Spot): readonly OwnStep[] {
-    const plays = valueAt(spot)
+  /** Converts the list of plays at this location. */
+  all(location: Spot): readonly OwnStep[] {
+    const plays = valueAt(location)
     if (!Array.isArray(plays)) return []
     this.#tasks.find(plays as Json)
     return plays.flatMap((_, i): readonly OwnStep[] => {
-      const here = below(spot, i)
+      const here = below(location, i)
       const play = mapOf(valueAt(here))
       try {
         const other = play['import_playbook'] ?? play['ansible.builtin.import_playbook']
         if (other === undefined) return this.#play(here, play, plays.length === 1)
-        const odd = Object.keys(play).find(
+        const unsupported = Object.keys(play).find(
           key => !/^(name|tags|(ansible\.builtin\.)?import_playbook)$/.test(key),
         )
-        if (odd !== undefined) throw new Untold(`'import_playbook' with '${odd}'`)
-        return this.#other(other)
+        if (unsupported !== undefined) throw new Untold(`'import_playbook' with '${unsupported}'`)
+        return this.#importPlaybook(other)
       } catch (error) {
         if (!(error instanceof Untold)) throw error
         return [this.#tasks.refused(titleOf(play), error.message, here)]
@@ -143,9 +145,9 @@ class Plays {
     })
   }
 
-  /** @throws Untold */
-  #other(file: Json): readonly OwnStep[] {
-    const { beside } = this.#around
+  /** Converts the plays of the file named by `import_playbook`. */
+  #importPlaybook(file: Json): readonly OwnStep[] {
+    const { beside } = this.#options
     const path = beside.find(shown(file), 'tasks')?.path
     if (path === undefined || this.#depth > 10) throw new Untold(`'${shown(file)}' cannot be read`)
     this.#depth += 1
@@ -154,33 +156,32 @@ class Plays {
     return steps
   }
 
-  /** @throws Untold where the play as a whole has no counterpart */
-  #play(spot: Spot, play: Values, isOnly: boolean): readonly OwnStep[] {
-    const odd = Object.keys(play).find(key => !KNOWN.has(key))
-    if (odd !== undefined) throw new Untold(`'${odd}' of a play`)
+  #play(location: Spot, play: Values, isOnly: boolean): readonly OwnStep[] {
+    const unsupported = Object.keys(play).find(key => !KNOWN.has(key))
+    if (unsupported !== undefined) throw new Untold(`'${unsupported}' of a play`)
     if (isNever(play)) throw new Untold("its tag 'never' keeps it from running")
     if (!['linear', 'free', undefined].includes(play['strategy'] as string | undefined))
       throw new Untold("'strategy'")
     const hosts = this.#hostsOf(play['hosts'])
     const atOnce = [play['serial'] ?? []].flat() as readonly Json[]
     if (atOnce.length > 1) throw new Untold("'serial' with several sizes: 'atOnce' has one")
-    if (!atOnce.every(one => /^([1-9]\d*|([1-9]\d?|100)%)$/.test(shown(one))))
+    if (!atOnce.every(size => /^([1-9]\d*|([1-9]\d?|100)%)$/.test(shown(size))))
       throw new Untold("'serial' that is neither a number nor a share")
     this.#login(play['remote_user'])
     this.#becomes ||= play['become'] === true
-    const meant = this.#among(hosts)
+    const targets = this.#matchHosts(hosts)
     const { values } = this.#known
-    this.#vars.here = meant.map(name => values[name] ?? {})
-    const around = this.#aroundOf(play, meant[0])
+    this.#vars.here = targets.map(name => values[name] ?? {})
+    const around = this.#buildContext(play, targets[0])
     this.#tasks.handlers.length = 0
-    this.#tasks.handle(below(spot, 'handlers'), around)
+    this.#tasks.handle(below(location, 'handlers'), around)
     const steps = [
-      ...this.#tasks.steps(below(spot, 'pre_tasks'), around),
+      ...this.#tasks.steps(below(location, 'pre_tasks'), around),
       ...this.#tasks.flush(),
-      ...this.#roles(below(spot, 'roles'), around),
-      ...this.#tasks.steps(below(spot, 'tasks'), around),
+      ...this.#roles(below(location, 'roles'), around),
+      ...this.#tasks.steps(below(location, 'tasks'), around),
       ...this.#tasks.flush(),
-      ...this.#tasks.steps(below(spot, 'post_tasks'), around),
+      ...this.#tasks.steps(below(location, 'post_tasks'), around),
       ...this.#tasks.flush(),
     ]
     if (steps.length === 0) return []
@@ -196,9 +197,9 @@ class Plays {
     return [{ name: this.#tasks.named(titleOf(play)), ...group, steps }]
   }
 
-  /** What all tasks of a play have. @throws Untold */
-  #aroundOf(play: Values, first: string | undefined): Around {
-    const { beside } = this.#around
+  /** Builds the context that all tasks of a play inherit. */
+  #buildContext(play: Values, first: string | undefined): Around {
+    const { beside } = this.#options
     const files = [play['vars_files'] ?? []].flat().map(file => {
       const path = typeof file === 'string' ? beside.find(file, 'vars')?.path : undefined
       if (path === undefined) throw new Untold(`the values in '${shown(file)}' cannot be read`)
@@ -212,7 +213,8 @@ class Plays {
       {},
       ...[mapOf(play['vars']), ...files].map(values => this.#vars.declare(values, false)),
     ) as Values
-    for (const one of [play['vars_prompt'] ?? []].flat()) this.#vars.asked.add(shown(mapOf(one)['name']))
+    for (const prompt of [play['vars_prompt'] ?? []].flat())
+      this.#vars.asked.add(shown(mapOf(prompt)['name']))
     const names = withOwn(own, this.#vars.names)
     const user = play['become_user']
     const env = environmentOf(play['environment'], names)
@@ -225,23 +227,24 @@ class Plays {
       ...(env !== undefined && { env }),
       when: [],
       notify: [],
-      ...(first !== undefined && this.#around.hosts !== undefined && { first }),
+      ...(first !== undefined && this.#options.hosts !== undefined && { first }),
     }
   }
 
-  /** The hosts that are meant, in their order. */
-  #among(some: readonly string[] | undefined): readonly string[] {
+  /** Lists the hosts that match the given host or role names, in playbook order. */
+  #matchHosts(selection: readonly string[] | undefined): readonly string[] {
     return Object.entries(this.#playbook.hosts)
       .filter(
-        ([name, { roles = [] }]) => some === undefined || [name, ...roles].some(one => some.includes(one)),
+        ([name, { roles = [] }]) =>
+          selection === undefined || [name, ...roles].some(label => selection.includes(label)),
       )
       .map(([name]) => name)
   }
 
-  /** Whether those who log in are root without becoming it. */
+  /** True if tasks run as root without `become` in the play. */
   #isRoot(): boolean {
     const { hosts, ssh } = this.#playbook
-    const becomes = this.#around.hosts?.inventory.groups.get('all')?.vars.get('ansible_become')?.value
+    const becomes = this.#options.hosts?.inventory.groups.get('all')?.vars.get('ansible_become')?.value
     return (
       becomes === true || Object.values(hosts).every(({ user }) => (user ?? ssh?.user ?? 'root') === 'root')
     )
@@ -254,56 +257,56 @@ class Plays {
     Object.assign(this.#playbook, { ssh: { user, sudo: 'nopasswd' } })
   }
 
-  /** Roles and hosts. Undefined: all. @throws Untold */
+  /** Converts a play's `hosts` pattern to role and host names. Returns undefined for all hosts. */
   #hostsOf(pattern: Json | undefined): readonly string[] | undefined {
     const names = [pattern ?? []]
       .flat()
-      .flatMap(one => shown(one).split(/[,:]/))
-      .map(one => one.trim())
+      .flatMap(part => shown(part).split(/[,:]/))
+      .map(part => part.trim())
     if (names.length === 0 || names.includes('')) throw new Untold("the play has no 'hosts'")
     if (names.includes('localhost') || names.includes('127.0.0.1'))
       throw new Untold('it runs on this machine, and steps run on hosts')
-    const odd = names.find(name => !/^[\w.-]+$/.test(name) && name !== '*')
-    if (odd !== undefined) throw new Untold(`hosts by the pattern '${odd}': name roles and hosts`)
+    const unsupported = names.find(name => !/^[\w.-]+$/.test(name) && name !== '*')
+    if (unsupported !== undefined)
+      throw new Untold(`hosts by the pattern '${unsupported}': name roles and hosts`)
     if (names.includes('all') || names.includes('*')) return undefined
     return names.map(name => this.#hostOrRole(name))
   }
 
-  /** @throws Untold */
   #hostOrRole(name: string): string {
     const hosts: { [name: string]: HostSpec } = this.#playbook.hosts
     const role = roleOf(name)
     if (Object.values(hosts).some(host => host.roles?.includes(role))) return role
     if (Object.hasOwn(hosts, name)) return name
-    if (this.#around.hosts !== undefined) throw new Untold(`no host of the inventory is in '${name}'`)
-    // Its address is to be filled in.
+    if (this.#options.hosts !== undefined) throw new Untold(`no host of the inventory is in '${name}'`)
+    // Without an inventory, add a placeholder host whose address the user fills in.
     hosts[`${role}1`] = { address: null, roles: [role] } as unknown as HostSpec
     return role
   }
 
-  #roles(spot: Spot, around: Around): readonly OwnStep[] {
-    return [valueAt(spot) ?? []].flat().flatMap((one, i): readonly OwnStep[] => {
-      const given = typeof one === 'string' ? { role: one } : mapOf(one)
+  #roles(location: Spot, around: Around): readonly OwnStep[] {
+    return [valueAt(location) ?? []].flat().flatMap((entry, i): readonly OwnStep[] => {
+      const given = typeof entry === 'string' ? { role: entry } : mapOf(entry)
       const { role, name = role, vars, ...more } = given
-      const [said, params] = [true, false].map(is =>
-        Object.fromEntries(Object.entries(more).filter(([key]) => isKeyword(key) === is)),
+      const [keywords, params] = [true, false].map(wantKeywords =>
+        Object.fromEntries(Object.entries(more).filter(([key]) => isKeyword(key) === wantKeywords)),
       )
       const task: Values = {
         include_role: { name: name ?? null },
-        ...said,
+        ...keywords,
         vars: { ...mapOf(vars), ...params },
       }
-      return this.#tasks.task(below(spot, i), task, around)
+      return this.#tasks.task(below(location, i), task, around)
     })
   }
 
   done(steps: readonly OwnStep[]): ImportedPlays {
-    const { hosts, head } = this.#around
+    const { hosts, head } = this.#options
     const { asked, all, secrets } = this.#vars
-    // Steps name the secrets where they use them.
-    const isSaid = ({ path, text }: Remark): boolean =>
+    // Drop the inventory's notes about secrets, because the steps now refer to those secrets directly.
+    const isObsolete = ({ path, text }: Remark): boolean =>
       path[0] === 'steps' || secrets.has(text.replace(/:.*/, ''))
-    const remarks: Remark[] = (hosts?.draft.remarks ?? []).filter(one => !isSaid(one))
+    const remarks: Remark[] = (hosts?.draft.remarks ?? []).filter(remark => !isObsolete(remark))
     for (const name of asked) {
       all[name] ??= null
       remarks.push({
@@ -338,8 +341,8 @@ class Plays {
         text: `secrets are read from the environment: ${[...new Set(used)].join(', ')}`,
         todo: true,
       })
-    for (const [text, of] of this.#tasks.assumed)
-      remarks.push({ path: ['steps'], text: `${text}: ${of.join(', ')}`, todo: true })
+    for (const [text, stepNames] of this.#tasks.assumed)
+      remarks.push({ path: ['steps'], text: `${text}: ${stepNames.join(', ')}`, todo: true })
     this.#remarkOpen(steps, ['steps'], remarks)
     const playbook = {
       ...this.#playbook,

@@ -6,22 +6,21 @@ import { isSecretName } from '../secrets.ts'
 import { hidingSecrets, isReference } from './texts.ts'
 import { type Read, readYaml, VAULTED } from './yamlValues.ts'
 
-/** A file with plays or tasks. */
+/** A parsed YAML file that contains plays or tasks. */
 export interface Source extends Read {
-  /** Relative to the playbook that is translated; absent: that one. */
+  /** Path relative to the main playbook. Undefined for the main playbook itself. */
   readonly file?: string
   readonly text: string
 }
 
-/** A part of a file. */
 export interface Spot {
   readonly source: Source
   readonly path: Path
 }
 
 export function sourceOf(text: string, file?: string): Source | Broken {
-  const read = readYaml(text, true)
-  return 'message' in read ? read : { ...read, text, ...(file !== undefined && { file }) }
+  const parsed = readYaml(text, true)
+  return 'message' in parsed ? parsed : { ...parsed, text, ...(file !== undefined && { file }) }
 }
 
 export function valueAt({ source, path }: Spot): Json | undefined {
@@ -31,28 +30,27 @@ export function valueAt({ source, path }: Spot): Json | undefined {
   )
 }
 
-export function below({ source, path }: Spot, ...more: Path): Spot {
-  return { source, path: [...path, ...more] }
+export function below({ source, path }: Spot, ...keys: Path): Spot {
+  return { source, path: [...path, ...keys] }
 }
 
 const HIDDEN = '(hidden)'
 
-/** A part as it is written, without secrets. */
 export function originalOf({ source, path }: Spot): string {
   const node = source.document?.getIn(path, true) as Node | undefined
   const [start, end] = node?.range ?? [0, 0]
   const masked: (readonly [number, number])[] = []
   if (node !== undefined)
     visit(node, {
-      Scalar(_, one, above) {
-        const pair = above.at(-1)
-        const key = isPair(pair) && isScalar(pair.key) && pair.key !== one ? String(pair.key.value) : ''
-        if (one.range && isSecret(key, one.value)) masked.push([one.range[0], one.range[1]])
+      Scalar(_, scalar, ancestors) {
+        const pair = ancestors.at(-1)
+        const key = isPair(pair) && isScalar(pair.key) && pair.key !== scalar ? String(pair.key.value) : ''
+        if (scalar.range && isSecret(key, scalar.value)) masked.push([scalar.range[0], scalar.range[1]])
       },
     })
   let text = source.text.slice(start, end)
   for (const [from, to] of masked.reverse()) {
-    // A text of several lines ends where the next thing begins.
+    // The range of a block scalar includes trailing whitespace, which must be kept.
     const value = text.slice(from - start, to - start)
     text = `${text.slice(0, from - start)}${HIDDEN}${value.slice(value.trimEnd().length)}${text.slice(to - start)}`
   }

@@ -2,17 +2,17 @@ import type { OwnStep } from '../../../playbook/schema.gen.ts'
 import type { Args } from './args.ts'
 import type { Names } from './meaning.ts'
 
-/** Files beside the playbook, as the tasks name them. */
+/** Access to the files next to the Ansible playbook. */
 export interface Beside {
-  /** Where something lies, relative to the playbook that is written: in the folder of that kind, of the role first. */
+  /** Searches the folder for this kind of file, in the role first. The path returned is relative to the output playbook. */
   readonly find: (
     name: string,
     kind: 'files' | 'templates' | 'tasks' | 'vars',
     role?: string,
   ) => Found | undefined
-  /** Where a part of a role lies. Undefined: it has none. */
+  /** Returns the path of a role's file for this part, or undefined if the role has none. */
   readonly part: (role: string, part: Part) => string | undefined
-  /** @returns undefined where it is no text or cannot be read */
+  /** Returns undefined if the file is binary or unreadable. */
   readonly read: (path: string) => string | undefined
 }
 
@@ -21,30 +21,29 @@ export type Part = 'tasks' | 'handlers' | 'defaults' | 'vars' | 'meta'
 export interface Found {
   readonly path: string
   readonly isFolder: boolean
-  /** As in '0644'. */
+  /** Octal permissions, such as '0644'. */
   readonly mode: string
 }
 
-/** What surrounds a task. */
 export interface Site {
   readonly names: Names
   readonly beside: Beside
   readonly role?: string
-  /** Who does it: root unless it is said. */
+  /** The user that runs the task. Undefined means root. */
   readonly user?: string
   readonly env?: { readonly [name: string]: string }
-  /** Whether services start at boot, as far as any task says so. */
+  /** Whether each service is enabled at boot, as far as any task specifies it. */
   readonly atBoot: ReadonlyMap<string, boolean>
-  /** It runs only after something has changed. */
+  /** True if the task only runs after another task has changed something. */
   readonly isHandler: boolean
-  /** Notes something that Ansible leaves open and a step of ours does not. */
+  /** Records a difference between Ansible's behaviour and the converted step, for the user to review. */
   readonly assume: (text: string) => void
-  /** Keeps a template for our playbook, and says where. */
+  /** Saves a converted template and returns its path. */
   readonly write: (name: string, text: string) => string
 }
 
-/** What a task becomes: an action, or nothing, since nothing is needed. */
+/** The action of the converted step, or the reason why no step is needed. */
 export type Made = Partial<OwnStep> | { readonly unneeded: string }
 
-/** @throws Untold */
+/** Converts one call of an Ansible module. Throws if the call has no runbook equivalent. */
 export type Module = (args: Args, site: Site) => Made

@@ -25,7 +25,7 @@ import { wordsOf } from './texts.ts'
 import { shown } from './meaning.ts'
 import { Untold } from './untold.ts'
 
-/** Why a step is none yet, and what stands in Ansible's file. */
+/** The reason why a task could not be converted, and its original YAML. */
 export interface Open {
   readonly why: string
   readonly original: string
@@ -36,24 +36,24 @@ interface Handler {
   readonly around: Around
 }
 
-/** Rounds of files that include each other end here. */
+/** Stops cycles of files that include each other. */
 const DEEPEST = 20
 
-/** Makes steps of tasks, for one playbook. */
+/** Converts the tasks of one Ansible playbook to runbook steps. */
 export class Tasks {
-  /** Steps that are to be written anew. */
+  /** Placeholder steps that the user has to rewrite by hand. */
   readonly open = new Map<OwnStep, Open>()
   readonly said: Said[] = []
-  /** What Ansible leaves open and a step does not, and which steps do so. */
+  /** Maps each behaviour difference from Ansible to the names of the affected steps. */
   readonly assumed = new Map<string, string[]>()
   readonly handlers: Handler[] = []
   readonly #vars: Vars
   readonly #write: Site['write']
   readonly #taken = new Set<string>()
   readonly #atBoot = new Map<string, boolean>()
-  /** Steps by the name under which their tasks keep what they find out. */
+  /** Step names by the `register` variable of their task. */
   readonly #found = new Map<string, string>()
-  /** Steps since the handlers ran last, and what they notify. */
+  /** Steps since the last handler flush, with the handlers that they notify. */
   #causes: { readonly step: string; readonly topics: readonly string[] }[] = []
   #depth = 0
 
@@ -62,104 +62,104 @@ export class Tasks {
     this.#write = write
   }
 
-  /** Notes the names under which tasks keep what they find out, and which services start at boot. */
+  /** Scans tasks in advance for run-time variables (`register`, `set_fact`) and for services enabled at boot. */
   find(value: Json): void {
     if (typeof value !== 'object' || value === null) return
-    for (const [key, one] of Object.entries<Json>(value)) {
-      if (key === 'register' && typeof one === 'string') this.#vars.found.add(one)
+    for (const [key, child] of Object.entries<Json>(value)) {
+      if (key === 'register' && typeof child === 'string') this.#vars.found.add(child)
       else if (/^(service|systemd(_service)?)$/.test(shortName(key))) {
-        const { name, enabled } = typeof one === 'string' ? pairsOf(one).pairs : mapOf(one)
+        const { name, enabled } = typeof child === 'string' ? pairsOf(child).pairs : mapOf(child)
         if (typeof name === 'string' && enabled !== undefined)
           this.#atBoot.set(name, /^(yes|true|on|1)$/i.test(shown(enabled)))
       } else if (shortName(key) === 'set_fact')
-        for (const name of Object.keys(typeof one === 'string' ? pairsOf(one).pairs : mapOf(one)))
+        for (const name of Object.keys(typeof child === 'string' ? pairsOf(child).pairs : mapOf(child)))
           this.#vars.found.add(name)
-      else this.find(one)
+      else this.find(child)
     }
   }
 
-  /** @param spot a list of tasks */
-  steps(spot: Spot, around: Around): readonly OwnStep[] {
-    const tasks = valueAt(spot)
+  /** Converts the list of tasks at this location. */
+  steps(location: Spot, inherited: Around): readonly OwnStep[] {
+    const tasks = valueAt(location)
     if (tasks === undefined || tasks === null) return []
-    if (!Array.isArray(tasks)) return [this.refused('Tasks', 'this is no list of tasks', spot)]
-    return tasks.flatMap((_, i) => this.#step(below(spot, i), around))
+    if (!Array.isArray(tasks)) return [this.refused('Tasks', 'this is not a list of tasks', location)]
+    return tasks.flatMap((_, i) => this.#step(below(location, i), inherited))
   }
 
-  /** A step that `validate` refuses, since it does nothing. */
-  refused(name: string, why: string, spot: Spot): OwnStep {
+  /** Creates a placeholder for a task that cannot be converted. It has no action, so `runbook validate` rejects it. */
+  refused(name: string, why: string, location: Spot): OwnStep {
     const step = { name: this.named(name) }
-    this.open.set(step, { why, original: originalOf(spot) })
-    this.#tell(spot, step.name, left(why))
+    this.open.set(step, { why, original: originalOf(location) })
+    this.#report(location, step.name, left(why))
     return step
   }
 
-  /** The handlers that steps since the last time notify, in their order. */
+  /** Converts the handlers that were notified since the last flush, in definition order. */
   flush(): readonly OwnStep[] {
-    // Those of roles come first.
+    // Like Ansible, run the handlers of roles first.
     const all = [...this.handlers].sort(
       (a, b) => Number(b.around.role !== undefined) - Number(a.around.role !== undefined),
     )
-    const made = all.flatMap(({ spot, around }) => {
-      const task = mapOf(valueAt(spot))
+    const converted = all.flatMap(({ spot: location, around: inherited }) => {
+      const task = mapOf(valueAt(location))
       const topics = [task['name'], ...[task['listen'] ?? []].flat()].map(String)
       const causes = this.#causes.filter(cause => cause.topics.some(topic => topics.includes(topic)))
       if (causes.length === 0) return []
-      return this.#step(spot, around).map(step => {
+      return this.#step(location, inherited).map(step => {
         const after = { ...step, onChange: [...new Set(causes.map(cause => cause.step))] }
         const open = this.open.get(step)
         if (open === undefined) return after
-        // It is open as it was, and the causes are told in words.
+        // An unconverted handler stays a placeholder, so list its triggers in the explanation instead.
         this.open.set(step, {
           ...open,
-          why: `${open.why}; it follows ${after.onChange.map(one => `'${one}'`).join(', ')}`,
+          why: `${open.why}; it follows ${after.onChange.map(cause => `'${cause}'`).join(', ')}`,
         })
         return step
       })
     })
     this.#causes = []
-    return made
+    return converted
   }
 
-  #tell({ source, path }: Spot, at: string, outcome: Pick<Said, 'became' | 'text'>): void {
+  #report({ source, path }: Spot, at: string, outcome: Pick<Said, 'became' | 'text'>): void {
     const { file } = source
     this.said.push({ line: source.lineOf(path), at, ...outcome, ...(file !== undefined && { file }) })
   }
 
-  /** No two steps have the same name. */
+  /** Returns a unique step name, appending a number if necessary. */
   named(wanted: string): string {
     const name = /[\p{L}\p{N}]/u.test(wanted) ? wanted : 'Step'
     for (let i = 1; ; i++) {
-      const one = i === 1 ? name : `${name} (${i})`
-      const key = one.toLowerCase().replaceAll(/[^\p{L}\p{N}]+/gu, '-')
+      const candidate = i === 1 ? name : `${name} (${i})`
+      const key = candidate.toLowerCase().replaceAll(/[^\p{L}\p{N}]+/gu, '-')
       if (this.#taken.has(key)) continue
       this.#taken.add(key)
-      return one
+      return candidate
     }
   }
 
-  #step(spot: Spot, around: Around): readonly OwnStep[] {
-    return this.task(spot, mapOf(valueAt(spot)), around)
+  #step(location: Spot, inherited: Around): readonly OwnStep[] {
+    return this.task(location, mapOf(valueAt(location)), inherited)
   }
 
-  /** @param values what stands there, or what it means */
-  task(spot: Spot, values: Values, around: Around): readonly OwnStep[] {
+  /** @param values the task as written, or an equivalent task built from a `roles` entry */
+  task(location: Spot, values: Values, inherited: Around): readonly OwnStep[] {
     if (isNever(values)) {
-      this.#tell(spot, titleOf(values), left("its tag 'never' keeps it from running"))
+      this.#report(location, titleOf(values), left("its tag 'never' keeps it from running"))
       return []
     }
     const asked = new Set(this.#vars.asked)
     try {
-      if (values['block'] !== undefined) return this.#block(spot, values, around)
+      if (values['block'] !== undefined) return this.#block(location, values, inherited)
       const module = shortName(moduleOf(values))
-      if (/^(include|import)_(tasks|role)$/.test(module)) return this.#included(spot, values, around)
+      if (/^(include|import)_(tasks|role)$/.test(module)) return this.#included(location, values, inherited)
       if (module === 'meta') return this.#meta(values[moduleOf(values)])
-      return this.#made(spot, values, around)
+      return this.#convertModuleCall(location, values, inherited)
     } catch (error) {
       if (!(error instanceof Untold)) throw error
       this.#vars.asked = asked
-      const step = this.refused(titleOf(values), error.message, spot)
-      const topics = [...around.notify, ...[values['notify'] ?? []].flat().map(String)]
+      const step = this.refused(titleOf(values), error.message, location)
+      const topics = [...inherited.notify, ...[values['notify'] ?? []].flat().map(String)]
       if (topics.length > 0) this.#causes.push({ step: step.name ?? '', topics })
       return [step]
     }
@@ -170,41 +170,41 @@ export class Tasks {
     return this.flush()
   }
 
-  #made(spot: Spot, given: Values, around: Around): readonly OwnStep[] {
-    const following = followingOf(given['when'] ?? [], this.#found)
-    const task = following === undefined ? given : { ...given, when: following.rest }
+  #convertModuleCall(location: Spot, given: Values, inherited: Around): readonly OwnStep[] {
+    const trigger = followingOf(given['when'] ?? [], this.#found)
+    const task = trigger === undefined ? given : { ...given, when: trigger.rest }
     const module = moduleOf(task)
-    const { site, loop, when, notify, retries, hosts } = keywordsOf(task, around, shortName(module))
+    const { site, loop, when, notify, retries, hosts } = keywordsOf(task, inherited, shortName(module))
     const title = titleOf(task)
     const unneeded = (why: string): readonly OwnStep[] => {
-      this.#tell(spot, title, left(why))
+      this.#report(location, title, left(why))
       return []
     }
     if (when === 'false') return unneeded('its condition never holds')
-    const make = MODULES[shortName(module)]
-    if (make === undefined) throw new Untold(`the module '${module}'`)
+    const convert = MODULES[shortName(module)]
+    if (convert === undefined) throw new Untold(`the module '${module}'`)
     const args = argsOf(task, module, site.names)
     const assumed: string[] = []
-    const { beside, role } = around
-    const made = make(args, {
+    const { beside, role } = inherited
+    const converted = convert(args, {
       ...site,
       ...(role !== undefined && { role }),
       beside,
-      isHandler: around.isHandler || following !== undefined,
+      isHandler: inherited.isHandler || trigger !== undefined,
       atBoot: this.#atBoot,
       write: this.#write,
       assume: text => void assumed.push(text),
     })
-    if ('unneeded' in made) return unneeded(`not needed: ${made.unneeded}`)
+    if ('unneeded' in converted) return unneeded(`not needed: ${converted.unneeded}`)
     args.end()
-    if (following !== undefined && !canFollow(made))
-      throw new Untold('it follows a change, and is no restart and no command')
-    const name = this.named(loop?.told === undefined ? title : `${title} \${{ item.${loop.told} }}`)
+    if (trigger !== undefined && !canFollow(converted))
+      throw new Untold('only restarts and commands can be triggered by a change')
+    const name = this.named(loop?.labelKey === undefined ? title : `${title} \${{ item.${loop.labelKey} }}`)
     for (const text of assumed) this.assumed.set(text, [...(this.assumed.get(text) ?? []), name])
     if (notify.length > 0) this.#causes.push({ step: name, topics: notify })
     if (typeof task['register'] === 'string' && task['changed_when'] !== false)
       this.#found.set(task['register'], name)
-    this.#tell(spot, name, carried(`steps.${name}`))
+    this.#report(location, name, carried(`steps.${name}`))
     return [
       {
         name,
@@ -212,78 +212,75 @@ export class Tasks {
         ...(when !== undefined && { when }),
         ...(loop !== undefined && { forEach: loop.forEach }),
         ...(retries !== undefined && { retries }),
-        ...(following !== undefined && { onChange: [...following.causes] }),
-        ...made,
+        ...(trigger !== undefined && { onChange: [...trigger.causes] }),
+        ...converted,
       } as OwnStep,
     ]
   }
 
-  /** What a block says holds for each task in it. @throws Untold */
-  #block(spot: Spot, block: Values, around: Around): readonly OwnStep[] {
+  /** Flattens a block: each task inside inherits the block's keywords. */
+  #block(location: Spot, block: Values, inherited: Around): readonly OwnStep[] {
     for (const key of ['rescue', 'always', 'loop'])
       if (block[key] !== undefined) throw new Untold(`a block with '${key}'`)
-    return this.steps(below(spot, 'block'), this.#inner(block, around))
+    return this.steps(below(location, 'block'), this.#inherit(block, inherited))
   }
 
-  /** What tasks have from the block or the statement that brings them. @throws Untold */
-  #inner(task: Values, around: Around): Around {
+  /** Builds the context that tasks inherit from a block or an include. */
+  #inherit(task: Values, inherited: Around): Around {
     requireTold(task)
     if (task['run_once'] === true) throw new Untold("'run_once' around other tasks")
-    const names = withOwn(mapOf(task['vars']), around.names)
-    const env = environmentOf(task['environment'], names) ?? around.env
+    const names = withOwn(mapOf(task['vars']), inherited.names)
+    const env = environmentOf(task['environment'], names) ?? inherited.env
     return {
-      ...around,
+      ...inherited,
       names,
-      ...becomingOf(task, { ...around, names }),
+      ...becomingOf(task, { ...inherited, names }),
       ...(env !== undefined && { env }),
-      when: [...around.when, ...conditionsOf(task['when'], names)],
-      notify: [...around.notify, ...textsOf(task['notify'], names)],
+      when: [...inherited.when, ...conditionsOf(task['when'], names)],
+      notify: [...inherited.notify, ...textsOf(task['notify'], names)],
     }
   }
 
-  /** @throws Untold */
-  #included(spot: Spot, task: Values, around: Around): readonly OwnStep[] {
+  #included(location: Spot, task: Values, inherited: Around): readonly OwnStep[] {
     const module = moduleOf(task)
     if (task['loop'] !== undefined || Object.keys(task).some(key => key.startsWith('with_')))
       throw new Untold('a loop around other tasks')
     const given = task[module] ?? null
     const args = typeof given === 'string' ? { file: given } : mapOf(given)
-    const inner = this.#inner(task, around)
+    const inner = this.#inherit(task, inherited)
     if (module.endsWith('role')) {
       const { name, ...more } = args
-      const [odd] = Object.keys(more)
-      if (typeof name !== 'string' || odd !== undefined)
-        throw new Untold(`'${module}' with '${odd ?? 'no name'}'`)
-      return this.#role(name, spot, inner, mapOf(task['vars']))
+      const [unsupported] = Object.keys(more)
+      if (typeof name !== 'string' || unsupported !== undefined)
+        throw new Untold(`'${module}' with '${unsupported ?? 'no name'}'`)
+      return this.#role(name, location, inner, mapOf(task['vars']))
     }
     const file = typeof args['file'] === 'string' ? wordsOf(args['file'], inner.names) : undefined
     if (file === undefined || file.includes('${{') || Object.keys(args).length > 1)
       throw new Untold(`'${module}' with more than a file`)
-    const found = around.beside.find(file, 'tasks', around.role)
+    const found = inherited.beside.find(file, 'tasks', inherited.role)
     if (found === undefined) throw new Untold(`there is no '${file}'`)
     return this.#read(found.path, inner)
   }
 
-  /** @throws Untold */
-  #read(path: string, around: Around): readonly OwnStep[] {
-    const source = opened(path, around.beside)
+  #read(path: string, inherited: Around): readonly OwnStep[] {
+    const source = opened(path, inherited.beside)
     this.find(source.value)
     if (this.#depth > DEEPEST) throw new Untold(`'${path}' includes itself`)
     this.#depth += 1
     try {
-      return this.steps({ source, path: [] }, around)
+      return this.steps({ source, path: [] }, inherited)
     } finally {
       this.#depth -= 1
     }
   }
 
   /**
-   * The tasks of a role as a group.
-   * @param params they win over all that the role says
-   * @throws Untold
+   * Converts a role to a group of steps.
+   * @param params role parameters, which override the role's own variables
    */
-  #role(name: string, spot: Spot, around: Around, params: Values): readonly OwnStep[] {
-    const { beside } = around
+  #role(name: string, location: Spot, inherited: Around, params: Values): readonly OwnStep[] {
+    const { beside } = inherited
     const read = (part: 'defaults' | 'vars' | 'meta'): Values => {
       const path = beside.part(name, part)
       return path === undefined ? {} : mapOf(opened(path, beside).value)
@@ -291,32 +288,31 @@ export class Tasks {
     const tasks = beside.part(name, 'tasks')
     const handlers = beside.part(name, 'handlers')
     if (tasks === undefined && handlers === undefined)
-      throw new Untold(`the role '${name}' does not lie beside the playbook`)
+      throw new Untold(`the role '${name}' was not found next to the playbook`)
     if ([read('meta')['dependencies'] ?? []].flat().length > 0)
-      throw new Untold(`the role '${name}' needs others`)
-    const own = {
+      throw new Untold(`the role '${name}' depends on other roles`)
+    const roleVars = {
       ...this.#vars.declare(read('defaults'), true),
       ...this.#vars.declare(read('vars'), false),
       ...params,
     }
-    const inner: Around = { ...around, role: name, names: withOwn(own, around.names) }
+    const inner: Around = { ...inherited, role: name, names: withOwn(roleVars, inherited.names) }
     if (handlers !== undefined) this.handle({ source: opened(handlers, beside), path: [] }, inner)
     const steps = tasks === undefined ? [] : this.#read(tasks, inner)
     if (steps.length === 0) return []
-    this.#tell(spot, name, carried(`steps.${name}`))
+    this.#report(location, name, carried(`steps.${name}`))
     return [{ name: this.named(name), steps: [...steps] }]
   }
 
-  /** @param spot a list of handlers */
-  handle(spot: Spot, around: Around): void {
-    const all = valueAt(spot)
+  /** Registers the list of handlers at this location. */
+  handle(location: Spot, inherited: Around): void {
+    const all = valueAt(location)
     if (!Array.isArray(all)) return
-    const inner = { ...around, isHandler: true, when: [], notify: [] }
-    this.handlers.push(...all.map((_, i) => ({ spot: below(spot, i), around: inner })))
+    const inner = { ...inherited, isHandler: true, when: [], notify: [] }
+    this.handlers.push(...all.map((_, i) => ({ spot: below(location, i), around: inner })))
   }
 }
 
-/** @throws Untold */
 export function opened(path: string, { read }: Beside): Source {
   const text = read(path)
   const source = text === undefined ? undefined : sourceOf(text, path)
@@ -325,17 +321,17 @@ export function opened(path: string, { read }: Beside): Source {
   return source
 }
 
-/** What a task is called; without a name, its module and what it is about. */
+/** Returns the task's name, or else a title made of its module and first string argument. */
 function titleOf(task: Values): string {
   const name = task['name']
   if (typeof name === 'string' && name.trim() !== '') return name.replaceAll(/\{\{\s*|\s*\}\}/g, '').trim()
   const module =
     Object.keys(task).find(key => Object.hasOwn(MODULES, shortName(key))) ?? Object.keys(task)[0] ?? 'Step'
-  const given = task[module]
-  const about =
-    typeof given === 'string' ? given : Object.values(mapOf(given)).find(one => typeof one === 'string')
-  const words = withoutSecrets(`${shortName(module)} ${about ?? ''}`)
-  return words
+  const args = task[module]
+  const subject =
+    typeof args === 'string' ? args : Object.values(mapOf(args)).find(value => typeof value === 'string')
+  const title = withoutSecrets(`${shortName(module)} ${subject ?? ''}`)
+  return title
     .replaceAll(/\{\{|\}\}/g, ' ')
     .replaceAll(/\s+/g, ' ')
     .trim()

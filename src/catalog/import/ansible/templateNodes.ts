@@ -1,7 +1,7 @@
 import { endOf } from './texts.ts'
 import { Untold } from './untold.ts'
 
-/** A template of Jinja, with its white space as it comes out. */
+/** A node of a Jinja template, with whitespace control already applied. */
 export type Node =
   | { readonly is: 'text'; readonly text: string }
   | { readonly is: 'print'; readonly expression: string }
@@ -23,37 +23,37 @@ type Token =
   | { readonly print: string }
   | { readonly tag: string; readonly rest: string }
 
-/** How Ansible reads templates: the line end right after a statement or a remark is no part of the text. */
-function tokensOf(source: string, trims: boolean): readonly Token[] {
+/** With `trimBlocks` (Ansible's default), the newline right after a statement or comment is dropped. */
+function tokensOf(source: string, trimBlocks: boolean): readonly Token[] {
   const tokens: Token[] = []
-  let at = 0
+  let position = 0
   let isStripped = false
   const add = (text: string): void => {
     const kept = isStripped ? text.trimStart() : text
     isStripped = false
     if (kept !== '') tokens.push({ text: kept })
   }
-  /** @param mark what stands before the closing sign. @returns where the text goes on */
-  const after = (end: number, mark: string | undefined, isStatement: boolean): number => {
+  /** Applies whitespace control after a tag and returns the offset at which the text continues. */
+  const skipAfterTag = (end: number, mark: string | undefined, isStatement: boolean): number => {
     isStripped = mark === '-'
-    return isStatement && trims && mark === undefined && source[end] === '\n' ? end + 1 : end
+    return isStatement && trimBlocks && mark === undefined && source[end] === '\n' ? end + 1 : end
   }
-  while (at < source.length) {
+  while (position < source.length) {
     const found = /\{([{%#])([-+]?)/g
-    found.lastIndex = at
+    found.lastIndex = position
     const open = found.exec(source)
     if (open === null) {
-      add(source.slice(at))
+      add(source.slice(position))
       break
     }
-    const before = source.slice(at, open.index)
+    const before = source.slice(position, open.index)
     add(open[2] === '-' ? before.trimEnd() : before)
     const from = open.index + open[0].length
     if (open[1] === '{') {
       const end = endOf(source, from)
       const isShort = source[end - 1] === '-'
       tokens.push({ print: source.slice(from, isShort ? end - 1 : end) })
-      at = after(end + 2, isShort ? '-' : undefined, false)
+      position = skipAfterTag(end + 2, isShort ? '-' : undefined, false)
       continue
     }
     const close = open[1] === '%' ? /([-+]?)%\}/g : /([-+]?)#\}/g
@@ -61,7 +61,7 @@ function tokensOf(source: string, trims: boolean): readonly Token[] {
     const end = close.exec(source)
     if (end === null) throw new Untold(`a '${open[0]}' that does not end`)
     const mark = end[1] === '' ? undefined : end[1]
-    at = after(end.index + end[0].length, mark, true)
+    position = skipAfterTag(end.index + end[0].length, mark, true)
     if (open[1] === '#') continue
     const [, tag = '', rest = ''] = /^\s*(\w+)\s*([^]*?)\s*$/.exec(source.slice(from, end.index)) ?? []
     if (tag !== 'raw') {
@@ -73,19 +73,18 @@ function tokensOf(source: string, trims: boolean): readonly Token[] {
     const last = raw.exec(source)
     if (last === null) throw new Untold("a 'raw' that does not end")
     tokens.push({ text: source.slice(end.index + end[0].length, last.index) })
-    at = after(last.index + last[0].length, last[1] === '' ? undefined : last[1], true)
+    position = skipAfterTag(last.index + last[0].length, last[1] === '' ? undefined : last[1], true)
   }
   return tokens
 }
 
-/** @param trims as `trim_blocks` says. @throws Untold */
-export function nodesOf(source: string, trims: boolean): readonly Node[] {
-  const tokens = tokensOf(source, trims)
-  let at = 0
-  /** @returns the statement that ended it */
-  const body = (nodes: Node[], ends: readonly string[]): string => {
+export function nodesOf(source: string, trimBlocks: boolean): readonly Node[] {
+  const tokens = tokensOf(source, trimBlocks)
+  let position = 0
+  /** Parses nodes up to one of the given end tags and returns that tag. */
+  const parseBody = (nodes: Node[], ends: readonly string[]): string => {
     for (;;) {
-      const token = tokens[at++]
+      const token = tokens[position++]
       if (token === undefined) {
         if (ends.length > 0) throw new Untold(`a statement without '${ends.at(-1) ?? ''}'`)
         return ''
@@ -93,27 +92,27 @@ export function nodesOf(source: string, trims: boolean): readonly Node[] {
       if ('text' in token) nodes.push({ is: 'text', text: token.text })
       else if ('print' in token) nodes.push({ is: 'print', expression: token.print })
       else if (ends.includes(token.tag)) {
-        at -= 1
+        position -= 1
         return token.tag
-      } else nodes.push(statement(token.tag, token.rest))
+      } else nodes.push(parseStatement(token.tag, token.rest))
     }
   }
-  const restOf = (): string => {
-    const token = tokens[at++]
+  const consumeTagArguments = (): string => {
+    const token = tokens[position++]
     return token !== undefined && 'rest' in token ? token.rest : ''
   }
-  const statement = (tag: string, rest: string): Node => {
+  const parseStatement = (tag: string, rest: string): Node => {
     if (tag === 'if') {
       const branches: { when: string; body: Node[] }[] = [{ when: rest, body: [] }]
       for (;;) {
-        const end = body(branches.at(-1)?.body ?? [], ['elif', 'else', 'endif'])
-        const words = restOf()
-        if (end === 'elif') branches.push({ when: words, body: [] })
+        const end = parseBody(branches.at(-1)?.body ?? [], ['elif', 'else', 'endif'])
+        const condition = consumeTagArguments()
+        if (end === 'elif') branches.push({ when: condition, body: [] })
         else if (end === 'endif') return { is: 'if', branches }
         else {
           const otherwise: Node[] = []
-          body(otherwise, ['endif'])
-          restOf()
+          parseBody(otherwise, ['endif'])
+          consumeTagArguments()
           return { is: 'if', branches, otherwise }
         }
       }
@@ -122,8 +121,8 @@ export function nodesOf(source: string, trims: boolean): readonly Node[] {
       const [, names = '', of = ''] = /^(\w+(?:\s*,\s*\w+)?)\s+in\s+([^]+)$/.exec(rest) ?? []
       if (of === '' || /\s(if|recursive)\b/.test(of)) throw new Untold(`'for ${rest}'`)
       const inner: Node[] = []
-      body(inner, ['endfor'])
-      restOf()
+      parseBody(inner, ['endfor'])
+      consumeTagArguments()
       return { is: 'for', names: names.split(/\s*,\s*/), of, body: inner }
     }
     const [, name, to] = tag === 'set' ? (/^(\w+)\s*=\s*([^]+)$/.exec(rest) ?? []) : []
@@ -131,6 +130,6 @@ export function nodesOf(source: string, trims: boolean): readonly Node[] {
     throw new Untold(`the statement '${tag}'`)
   }
   const nodes: Node[] = []
-  body(nodes, [])
+  parseBody(nodes, [])
   return nodes
 }

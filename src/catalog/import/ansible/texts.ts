@@ -6,12 +6,12 @@ import { type Meaning, type Names, printed, there } from './meaning.ts'
 import { Untold } from './untold.ts'
 import { VAULTED } from './yamlValues.ts'
 
-/** A text as Jinja sees it: what stands as it is, and what is between `{{` and `}}`. */
+/** A piece of a Jinja string: literal text, or the expression between `{{` and `}}`. */
 export type Part = string | { readonly expression: string }
 
 const OPEN = /\{\{[-+]?|\{%|\{#/g
 
-/** @throws Untold for statements: they belong into templates */
+/** Rejects `{% … %}` statements, which are only supported in template files. */
 export function partsOf(text: string): readonly Part[] {
   const parts: Part[] = []
   for (let at = 0; at < text.length;) {
@@ -34,7 +34,7 @@ export function partsOf(text: string): readonly Part[] {
   return parts
 }
 
-/** Where the `}}` stands that closes; one in a text of the expression does not. @throws Untold */
+/** Returns the offset of the closing `}}`, skipping any inside string literals. */
 export function endOf(text: string, from: number): number {
   const inner = /(?:'(?:[^'\\]|\\[^])*'|"(?:[^"\\]|\\[^])*"|(?!\}\})[^'"])*/y
   inner.lastIndex = from
@@ -43,53 +43,53 @@ export function endOf(text: string, from: number): number {
   throw new Untold("a '{{' without '}}'")
 }
 
-/** A text with expressions of ours. Undefined: it is left out (`omit`). @throws Untold */
+/** Converts Jinja expressions in a string to `${{ … }}`. Returns undefined if the string is just `omit`. */
 export function wordsOf(text: string, names: Names): string | undefined {
   refuseSecret(text)
   const parts = partsOf(text)
-  const [only, ...more] = parts
-  if (typeof only === 'object' && more.length === 0) {
-    const one = meaningOf(only.expression, names)
-    if (one.isOmitted) return undefined
-    return worded(printed(one))
+  const [firstPart, ...otherParts] = parts
+  if (typeof firstPart === 'object' && otherParts.length === 0) {
+    const translated = meaningOf(firstPart.expression, names)
+    if (translated.isOmitted) return undefined
+    return worded(printed(translated))
   }
   return parts
     .map(part => (typeof part === 'string' ? part : worded(printed(meaningOf(part.expression, names)))))
     .join('')
 }
 
-/** A text that is known already stands as it is. */
+/** Inlines constants and wraps anything else in `${{ … }}`. */
 function worded({ cel }: Meaning): string {
   if (/^"(?:[^"\\]|\\.)*"$/.test(cel)) return JSON.parse(cel) as string
   return /^\d+$/.test(cel) ? cel : `\${{ ${cel} }}`
 }
 
-/** Any value with expressions of ours; one that is a single expression keeps its type. @throws Untold */
+/** Converts all strings in a value. A string that is a single expression keeps the type of that expression. */
 export function valueOf(value: Json, names: Names, key = ''): Json {
   if (value === VAULTED || (isSecretName(key) && typeof value === 'string' && !isReference(value)))
     throw new Untold(SECRET)
   if (typeof value === 'string') {
-    const [only, ...more] = value.includes('{') ? partsOf(value) : [value]
-    if (typeof only !== 'object' || more.length > 0) return wordsOf(value, names) ?? ''
-    const one = there(meaningOf(only.expression, names))
-    if (one.isIt !== undefined) return wordsOf(value, names) ?? ''
-    return `\${{ ${one.cel} }}`
+    const [firstPart, ...otherParts] = value.includes('{') ? partsOf(value) : [value]
+    if (typeof firstPart !== 'object' || otherParts.length > 0) return wordsOf(value, names) ?? ''
+    const translated = there(meaningOf(firstPart.expression, names))
+    if (translated.testMachineType !== undefined) return wordsOf(value, names) ?? ''
+    return `\${{ ${translated.cel} }}`
   }
-  if (Array.isArray(value)) return value.map(one => valueOf(one as Json, names))
+  if (Array.isArray(value)) return value.map(item => valueOf(item as Json, names))
   if (!isObject(value)) return value
-  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, valueOf(one, names, name)]))
+  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, valueOf(item, names, name)]))
 }
 
 const SECRET = 'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}'
 
 const REFERENCE = /["']?\{\{\s*[A-Za-z_][\w.]*(?:\s*\|\s*\w+)*\s*\}\}["']?/g
 
-/** Whether it names a value and does not tell it. */
+/** True if the text only refers to variables and contains no literal value. */
 export function isReference(text: string): boolean {
   return text.replace(REFERENCE, '').trim() === ''
 }
 
-/** A text without the secrets that stand in it. Where one is only named it stays. */
+/** Hides secret values in a text, but keeps references to variables. */
 export function hidingSecrets(text: string): string {
   const references: string[] = []
   const marked = text.replace(REFERENCE, found => `\u0001${references.push(found) - 1}\u0001`)
@@ -99,7 +99,6 @@ export function hidingSecrets(text: string): string {
   )
 }
 
-/** @throws Untold where a secret itself stands in the text */
 function refuseSecret(text: string): void {
   if (text.includes(VAULTED) || hidingSecrets(text) !== text) throw new Untold(SECRET)
 }

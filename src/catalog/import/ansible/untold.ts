@@ -1,2 +1,2 @@
-/** What cannot be said in a playbook of ours as it is meant, and why. */
+/** Thrown for an Ansible construct that has no exact runbook equivalent. The message is shown to the user. */
 export class Untold extends Error {}

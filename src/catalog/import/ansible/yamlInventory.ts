@@ -5,51 +5,57 @@ import type { Broken } from '../leaves.ts'
 import { emptyInventory, expand, groupOf, hostOf, type Inventory, type Values } from './inventory.ts'
 import { type Read, readYaml } from './yamlValues.ts'
 
-/** Reads an inventory in Ansible's YAML form, or what `ansible-inventory --list` prints. */
+/** Parses an Ansible inventory in YAML form, or the JSON output of `ansible-inventory --list`. */
 export function readYamlInventory(text: string): Inventory | Broken {
-  const read = readYaml(text)
-  if ('message' in read) return read
+  const yaml = readYaml(text)
+  if ('message' in yaml) return yaml
   const inventory = emptyInventory()
-  const wrong = isObject(read.value) ? readGroups(read.value, [], inventory, read) : 'there is no group'
-  return typeof wrong === 'string' ? { line: 1, message: wrong } : (wrong ?? inventory)
+  const error = isObject(yaml.value) ? readGroups(yaml.value, [], inventory, yaml) : 'there is no group'
+  return typeof error === 'string' ? { line: 1, message: error } : (error ?? inventory)
 }
 
-function readGroups(groups: Json, at: Path, inventory: Inventory, read: Read): Broken | undefined {
+function readGroups(groups: Json, at: Path, inventory: Inventory, yaml: Read): Broken | undefined {
   for (const [name, group] of entriesOf(groups)) {
     const path = [...at, name]
     if (name === '_meta' && at.length === 0) {
       const known = isObject(group) ? group['hostvars'] : undefined
       for (const [host, vars] of entriesOf(known))
-        addAll(hostOf(inventory, host), vars, [...path, 'hostvars', host], read)
+        addAll(hostOf(inventory, host), vars, [...path, 'hostvars', host], yaml)
       continue
     }
     const { hosts, children, vars } = groupOf(inventory, name)
-    const { hosts: own, children: below, vars: values, ...others } = isObject(group) ? group : {}
-    const odd = Object.keys(others)[0] ?? (group === null || isObject(group) ? undefined : name)
-    if (odd !== undefined)
+    const {
+      hosts: memberHosts,
+      children: childGroups,
+      vars: values,
+      ...others
+    } = isObject(group) ? group : {}
+    const unknownKey = Object.keys(others)[0] ?? (group === null || isObject(group) ? undefined : name)
+    if (unknownKey !== undefined)
       return {
-        line: read.lineOf(path),
-        message: `group '${name}' has hosts, children and vars, not '${odd}'`,
+        line: yaml.lineOf(path),
+        message: `group '${name}' may only contain hosts, children and vars, not '${unknownKey}'`,
       }
-    addAll(vars, values, [...path, 'vars'], read)
-    for (const [pattern, settings] of entriesOf(own))
+    addAll(vars, values, [...path, 'vars'], yaml)
+    for (const [pattern, settings] of entriesOf(memberHosts))
       for (const host of expand(pattern) ?? [pattern]) {
         hosts.add(host)
-        addAll(hostOf(inventory, host), settings, [...path, 'hosts', pattern], read)
+        addAll(hostOf(inventory, host), settings, [...path, 'hosts', pattern], yaml)
       }
-    for (const [child] of entriesOf(below)) children.add(child)
-    const wrong = readGroups(below ?? null, [...path, 'children'], inventory, read)
-    if (wrong !== undefined) return wrong
+    for (const [child] of entriesOf(childGroups)) children.add(child)
+    const error = readGroups(childGroups ?? null, [...path, 'children'], inventory, yaml)
+    if (error !== undefined) return error
   }
   return undefined
 }
 
-/** Members of a map; of a list, its names with nothing said of them. */
+/** Returns the entries of a map. A list is treated as names with null values. */
 function entriesOf(value: Json | undefined): readonly (readonly [string, Json])[] {
   if (Array.isArray(value)) return value.map(name => [String(name), null])
   return isObject(value) ? Object.entries(value) : []
 }
 
-function addAll(to: Values, values: Json | undefined, path: Path, read: Read): void {
-  for (const [name, value] of entriesOf(values)) to.set(name, { value, line: read.lineOf([...path, name]) })
+function addAll(target: Values, values: Json | undefined, path: Path, yaml: Read): void {
+  for (const [name, value] of entriesOf(values))
+    target.set(name, { value, line: yaml.lineOf([...path, name]) })
 }

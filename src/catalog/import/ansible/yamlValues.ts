@@ -6,7 +6,7 @@ import { parseForeign } from '../../../playbook/yaml.ts'
 import type { Broken } from '../leaves.ts'
 import type { Values } from './inventory.ts'
 
-/** Stands for what is encrypted: it is told of and never copied. */
+/** Placeholder for a vault-encrypted value, which is reported but never copied. */
 export const VAULTED = '\0vault'
 
 const tags: ScalarTag[] = [
@@ -16,26 +16,26 @@ const tags: ScalarTag[] = [
 
 const TEXT = 'tag:yaml.org,2002:str'
 
-/** What Ansible reads or prints otherwise than YAML's own rules say: 'y' is a text to it, and 2.0 never becomes 2. */
+/** Keeps some scalars as strings to match Ansible: 'y' is not a boolean there, and 2.0 is not printed as 2. */
 const plainTexts: ScalarTag[] = [
   { tag: TEXT, default: true, test: /^[yYnN]$/, resolve: text => text },
   { tag: TEXT, default: true, test: /^[-+]?\d+\.0$/, resolve: text => text },
 ]
 
-/** Modes are written like that. */
+/** Keeps file modes such as 0644 as strings. */
 const octal: ScalarTag = { tag: TEXT, default: true, test: /^0[0-7]{3,4}$/, resolve: text => text }
 
 export interface Read {
   readonly value: Json
-  /** With the places of its nodes; absent where the text is empty. */
+  /** The YAML document with source positions. Undefined for an empty file. */
   readonly document?: Document
   readonly lineOf: (path: Path) => number
 }
 
 /**
- * A YAML text as Ansible reads it: by YAML 1.1, where `yes` is true and 0644 a number. The first reader has the limits, and says where things
- * stand.
- * @param areTasks numbers that begin with 0 are modes
+ * Parses YAML 1.1 like Ansible, so `yes` is true. A first pass with `parseForeign` enforces size limits and provides
+ * line numbers.
+ * @param areTasks true for task files, where numbers with a leading 0 are file modes
  */
 export function readYaml(text: string, areTasks = false): Read | Broken {
   const placed = parseForeign(text)
@@ -52,25 +52,28 @@ export function readYaml(text: string, areTasks = false): Read | Broken {
   }
 }
 
-/** The members of a file of `group_vars` or `host_vars`. */
+/** Parses a file from `group_vars` or `host_vars`. */
 export function readValues(text: string, file?: string): Values | Broken {
   const from = file === undefined ? {} : { file }
   if (text.startsWith('$ANSIBLE_VAULT')) return new Map([['*', { value: VAULTED, line: 1, ...from }]])
-  const read = readYaml(text)
-  if ('message' in read) return read
-  if (read.value === null) return new Map()
-  if (typeof read.value !== 'object' || Array.isArray(read.value))
-    return { line: 1, message: 'there are no names with values' }
+  const parsed = readYaml(text)
+  if ('message' in parsed) return parsed
+  if (parsed.value === null) return new Map()
+  if (typeof parsed.value !== 'object' || Array.isArray(parsed.value))
+    return { line: 1, message: 'expected a map of variable names to values' }
   return new Map(
-    Object.entries(read.value).map(([name, value]) => [name, { value, line: read.lineOf([name]), ...from }]),
+    Object.entries(parsed.value).map(([name, value]) => [
+      name,
+      { value, line: parsed.lineOf([name]), ...from },
+    ]),
   )
 }
 
-/** Dates are texts here. */
+/** Converts parsed YAML to JSON, turning dates back into strings. */
 function plain(value: unknown): Json {
   if (value instanceof Date) return value.toISOString().replace(/T00:00:00\.000Z$/, '')
   if (Array.isArray(value)) return value.map(plain)
   if (typeof value === 'object' && value !== null)
-    return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, plain(one)]))
+    return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, plain(member)]))
   return value === undefined ? null : (value as Json)
 }
