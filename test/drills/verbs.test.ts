@@ -236,7 +236,7 @@ describe('the verbs of drills', () => {
       predicate: { result: expect.stringMatching(/PASSED|WARNED|FAILED/) as string },
     })
     expect(() => drillReportVerb({ ...report, format: 'in-toto', key: 'at.pub' }, io)).toThrow(
-      'no private key',
+      'is not a readable private key',
     )
   })
 
