@@ -49,7 +49,9 @@ it('ends with 10 where the playbook needs mending, and says where', async () => 
 it('refuses what is no file of Launchpad, and a name that is taken', async () => {
   await expect(run({ file: 'made.yml' })).rejects.toMatchObject({
     exit: 'invalid',
-    message: expect.stringMatching(/^made\.yml:1: there is no apiVersion/) as string,
+    message: expect.stringMatching(
+      /^made\.yml:1: this is not a Launchpad file: it has no apiVersion/,
+    ) as string,
   })
   await expect(run({ out: 'v1.5-nfs.yaml', force: false })).rejects.toMatchObject({ exit: 'usage' })
   await expect(run({ file: 'none.yaml' })).rejects.toMatchObject({ exit: 'usage' })

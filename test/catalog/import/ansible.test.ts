@@ -85,8 +85,8 @@ it.each([
 it.each([
   ['[web]\na b', 2, "'b' does not have the form NAME=VALUE"],
   ['[web]\na x="1', 2, 'a quote is not closed'],
-  ['[web:hosts:x]', 1, 'is no section'],
-  ['[web:all]', 1, '[web:all] is no section'],
+  ['[web:hosts:x]', 1, 'is not a valid section'],
+  ['[web:all]', 1, '[web:all] is not a valid section'],
   ['[web:vars]\nport', 2, 'does not have the form NAME=VALUE'],
 ])('%j is refused at its line', (text, line, message) => {
   const read = readIni(text)
