@@ -18,6 +18,8 @@ const LEFT_ALONE = [
   ...['RB1101', 'RB1102'],
   // Who has long shared the storage goes on so; a host without a marker there is still refused by the step that writes one.
   ...['RB0826', 'RB0829', 'RB0872', 'RB0879', 'RB0898', 'RB0899'],
+  // A member that is given up is no former member.
+  'RB1054',
 ]
 
 /**

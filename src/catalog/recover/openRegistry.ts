@@ -3,6 +3,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { objectOf } from '../os/text.ts'
 import { askMember } from '../registry/facts.ts'
+import { isIncompatible, rolloutOrder } from '../registry/rollout.ts'
 import { marksRef } from '../storage/facts.ts'
 import { status as storageStatus } from '../storage/status.ts'
 import { directTarget, replicaHosts } from '../storage/target.ts'
@@ -34,11 +35,14 @@ function membersOf({ topology, facts, lost }: Scene): Members | undefined {
   if (!registry) return undefined
   const refused = storageStatus(left, facts).filter(({ state }) => state === 'degraded')
   const seen = registry.hosts.map(host => ({ host, is: answerTo(askMember(registry, host), facts) }))
+  const moving = rolloutOrder(left, registry, facts).flatMap(({ host, oldEndpoint }) =>
+    oldEndpoint ? [host] : [],
+  )
   const those = (are: (one: (typeof seen)[number]) => boolean): readonly HostName[] =>
     seen.filter(are).map(({ host }) => host)
   return {
     bare: those(({ is }) => is === null),
-    silent: those(({ is }) => is?.code === 0),
+    silent: those(({ host, is }) => is?.code === 0 && !moving.includes(host)),
     cutOff: those(
       ({ host, is }) => !!is && ((!is.serves && is.code !== 0) || refused.some(one => one.host === host)),
     ),
@@ -100,9 +104,19 @@ function forUnwell(
       // Without any facts the plan is still the whole procedure.
       if (part.of !== 'registry' || !members || facts.size === 0) return steps
       const unwell = [...members.bare, ...members.silent, ...members.cutOff]
-      return chosen(steps, ({ host }) => unwell.includes(host))
+      const needed = [...unwell, ...sidelinedMembers(remaining(topology, lost), facts)]
+      return chosen(steps, ({ host }) => needed.includes(host))
     },
   }))
+}
+
+/** Members that get no clients now, or would lose them to a repaired member that has the playbook's new secret, scheme or storage. */
+function sidelinedMembers(topology: Topology, facts: Facts): readonly HostName[] {
+  const { registry } = topology
+  if (!registry) return []
+  return rolloutOrder(topology, registry, facts)
+    .filter(member => member.state === 'out' || isIncompatible(registry, member))
+    .map(member => member.host)
 }
 
 /** A member does not serve, and the storage is there. */

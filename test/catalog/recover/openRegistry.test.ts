@@ -93,7 +93,7 @@ it('changes no member but the lost one', async () => {
   const estate = structuredClone(open.stage.estate)
   const unit = osOf(estate, 'r2').services['docker-registry']
   if (unit) unit.active = false
-  const other = { ...topology, registry: { ...registry, secret: { secret: 'env:OTHER' } } }
+  const other = { ...topology, registry: { ...registry, users: { bob: { secret: 'env:BOB' } } } }
   const { plan, facts } = await open.look(estate, memberLoss.products([]), [], other)
   const does = preview(plan, facts).flatMap(one => (one.will === 'hold' ? [] : [one.step]))
   expect(does).toEqual(['registry.member@r2'])
@@ -109,3 +109,25 @@ it.each(losses.filter(({ from }) => from === 'registry-ha'))(
   },
   100_000,
 )
+
+it('leaves no member drained when the secret has changed in the playbook of a repair', async () => {
+  const estate = structuredClone(open.stage.estate)
+  osOf(estate, 'r2').services['docker-registry'] = { active: false, enabled: true }
+  const { registry } = open.topology
+  if (!registry) throw new Error('registry-ha has a registry')
+  const topology = { ...open.topology, registry: { ...registry, secret: { secret: 'env:NEW' } } }
+  const { plan } = await open.look(estate, memberLoss.products([]), [], topology)
+  expect(plan.steps.filter(({ kind }) => kind === 'registry.member').map(({ host }) => host)).toEqual([
+    'r2',
+    'r1',
+    'r3',
+  ])
+})
+
+it('takes no member for lost that is to listen on another port', async () => {
+  const { registry } = open.topology
+  if (!registry) throw new Error('registry-ha has a registry')
+  const topology = { ...open.topology, registry: { ...registry, port: 5001 } }
+  const { facts } = await open.look(open.stage.estate, products, [], topology)
+  expect(fitting({ topology, facts, lost: [] })).toEqual([])
+})
