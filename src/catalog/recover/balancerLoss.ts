@@ -4,6 +4,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { askHaproxy } from '../loadBalancer/facts.ts'
 import { pools } from '../loadBalancer/pools.ts'
 import { status } from '../loadBalancer/status.ts'
+import { isChangeUnfinished } from '../registry/rollout.ts'
 import { asApplyDoes } from './named.ts'
 import { remaining } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
@@ -52,9 +53,10 @@ export const balancerLoss: Recipe = {
     ),
 }
 
-/** A member of the playbook is missing from a balancer, or somebody took it out. */
+/** True if a member is missing from a balancer or drained, and no unfinished change of the registry has drained it on purpose. */
 function isShort(topology: Topology, facts: Facts): boolean {
   const spec = topology.loadBalancer
+  if (isChangeUnfinished(topology, facts)) return false
   if (spec?.kind === 'external') return status(topology, facts).some(row => row.state === 'degraded')
   if (spec?.kind !== 'haproxy') return false
   return spec.hosts.some(host => {

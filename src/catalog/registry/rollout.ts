@@ -87,6 +87,17 @@ export function isIncompatible(spec: RegistrySpec, member: MemberState): boolean
   )
 }
 
+/** True if a member is out of service because it is outdated, or because its restart broke off. */
+export function isChangeUnfinished(topology: Topology, facts: Facts): boolean {
+  const { registry: spec } = topology
+  if (!spec) return false
+  return rolloutOrder(topology, spec, facts).some(
+    member =>
+      member.state === 'out' &&
+      (isIncompatible(spec, member) || !!answerTo(isRestartFinished(member.host), facts)),
+  )
+}
+
 /**
  * The balancers' part in the restart of one member. Later members keep their old port until their turn. Those that are incompatible, or that
  * are switched off and will come back outdated, lose their clients as soon as a changed member serves.

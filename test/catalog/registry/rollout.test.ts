@@ -5,6 +5,7 @@ import { serversOf, serverState } from '../../../src/catalog/loadBalancer/model.
 import { keepBalancer, peekBalancer } from '../../../src/catalog/loadBalancer/state.ts'
 import { bareEstate, osOf } from '../../../src/catalog/os/bareHost.ts'
 import { occupyPort } from '../../../src/catalog/os/listener.ts'
+import { fitting } from '../../../src/catalog/recover/index.ts'
 import { paths, UNIT } from '../../../src/catalog/registry/paths.ts'
 import { FILLER, runningOn, storeAt } from '../../../src/catalog/registry/state.ts'
 import { pretend, pretended } from '../../../src/catalog/steps/pretend.ts'
@@ -222,6 +223,12 @@ describe('the status of the registry', () => {
     const { rows, health } = await statusOf(topology, estate)
     expect(rows.at(-1)?.detail).toContain('pull fails')
     expect(health.state).toBe('degraded')
+  })
+
+  it('advises no recipe that would put outdated members back into the balancers', async () => {
+    const begun = await applyEdited(newSecret, whole, until('registry.member@r1'))
+    const facts = await look(newSecret, stageOf(newSecret, begun))
+    expect(fitting({ topology: newSecret, facts, lost: [] })).toEqual([])
   })
 
   it('names the members that run with another secret', async () => {
