@@ -23,6 +23,8 @@ export interface Topology {
   readonly playbook?: LocalFile
   /** Set by `--prune`, never by a playbook: members that left the playbook are taken out. Without it they are only named. */
   readonly prune?: true
+  /** Set where `status` may write nothing at all, never by a playbook: it then tries a pull, and no push. */
+  readonly withoutPush?: true
   /** Set by `--may-fail`: on so many hosts own steps may fail before everything stops. */
   readonly mayFail?: number
   /** Set by `--only`: what is chosen of it. */

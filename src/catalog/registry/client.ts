@@ -40,13 +40,14 @@ if [ $# -gt 5 ]; then
   token=$(printf %s "$body" | tr -d '\\n' | sed -n 's/.*"\\(access_\\)\\{0,1\\}token" *: *"\\([^"]*\\)".*/\\2/p')
   login="header = \\"Authorization: Bearer $token\\""
 fi
-if [ "$5" = no ]; then
+if [ -z "$3" ]; then
   if registry 200 "$url/v2/"; then echo pull=ok; else echo "pull=$(failure)"; fi
   exit
 fi
 if registry 200 -H 'Accept: application/vnd.docker.distribution.manifest.v2+json' "$url$base/manifests/$3" &&
   registry 200 -L "$url$base/blobs/$4"
 then echo pull=ok; else echo "pull=$(failure)"; exit; fi
+[ "$5" = yes ] || exit 0
 if registry 202 -D - -X POST "$url$base/blobs/uploads/" && follow &&
   registry 202 -D - -X PATCH -H 'Content-Type: application/octet-stream' --data-binary '${LAYER}' "$url$upload" && follow &&
   registry 201 -X PUT "$url$upload&digest=${digestOf(LAYER)}"
@@ -141,9 +142,10 @@ export function clientQuestions(topology: Topology, facts: Facts): readonly Ques
     ask(client, host, {
       url,
       name: new URL(spec.externalUrl).host,
-      manifest: digest,
+      // A mirror has no test image of its own.
+      manifest: spec.mirrorOf === undefined ? digest : '',
       config: configDigest,
-      push: spec.mirrorOf === undefined ? 'yes' : 'no',
+      push: spec.mirrorOf === undefined && !topology.withoutPush ? 'yes' : 'no',
       ...(tester && { username: tester.username, password: { ...tester.password } }),
       ...(spec.tokenServer && { realm: spec.tokenServer.realm, service: spec.tokenServer.service }),
     }),
@@ -159,7 +161,7 @@ export function clientRows(topology: Topology, facts: Facts): readonly StatusRow
     if (!seen) return { ...row, state: 'unknown', detail: `${url}: could not tell` }
     const { pull, push } = seen
     if (pull !== 'ok') return { ...row, state: 'degraded', detail: `${url}: pull fails: ${pull}` }
-    if (push === undefined) return { ...row, state: 'ok', detail: `${url}: the mirror answers` }
+    if (push === undefined) return { ...row, state: 'ok', detail: `${url}: answers; no push was tried` }
     if (push === 'ok') return { ...row, state: 'ok', detail: `${url}: both work` }
     return { ...row, state: 'degraded', detail: `${url}: pull works; push fails: ${push}` }
   })

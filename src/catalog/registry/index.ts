@@ -7,6 +7,7 @@ import { askMember, facts } from './facts.ts'
 import { findings, pages } from './findings.ts'
 import { askBelongs, belongs, formerPages, hostsToPrune, unprunedMembers } from './former.ts'
 import { kinds } from './kinds.ts'
+import { askUpstream, mirrorModel, upstream, upstreamFindings, upstreamPages } from './mirror.ts'
 import { model } from './model.ts'
 import { converge } from './plays/converge.ts'
 import { pages as rulePages, rules } from './rules.ts'
@@ -17,7 +18,7 @@ import { health, status } from './status.ts'
 export const registry: Product = {
   name: 'registry',
   wanted: topology => topology.registry !== undefined,
-  facts: [...facts, running, account, belongs, client],
+  facts: [...facts, running, account, belongs, client, upstream],
   asks: topology => {
     const { registry: spec } = topology
     if (!spec) return []
@@ -30,6 +31,7 @@ export const registry: Product = {
       ]),
       ...hostsToPrune(topology).map(host => askBelongs(topology, host)),
       ...asksEngines(topology),
+      ...askUpstream(topology),
     ]
   },
   plays: { converge },
@@ -60,8 +62,9 @@ export const registry: Product = {
     ...findings(topology, seen),
     ...unprunedMembers(topology, seen),
     ...missingEngines(topology, seen),
+    ...upstreamFindings(topology, seen),
   ],
-  pages: [...rulePages, ...pages, ...formerPages, ...enginePages],
+  pages: [...rulePages, ...pages, ...formerPages, ...enginePages, ...upstreamPages],
   kinds,
-  model,
+  model: (...call) => mirrorModel(...call) ?? model(...call),
 }

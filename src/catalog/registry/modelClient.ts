@@ -21,10 +21,11 @@ export function client(
   })
   const [first] = members
   if (first === undefined) return exit(0, 'pull=000 curl: (52) Empty reply from server\n')
-  if (push === 'no') return exit(0, 'pull=ok\n')
+  if (manifest === '') return exit(0, 'pull=ok\n')
   const store = storeOf(estate, first.store)
   if (store.down === true) return exit(0, 'pull=503 UNAVAILABLE\n')
   if (store.files[manifest] === undefined) return exit(0, 'pull=404 MANIFEST_UNKNOWN\n')
+  if (push === 'no') return exit(0, 'pull=ok\n')
   const refusals: readonly (readonly [boolean, string])[] = [
     [members.some(({ config }) => config.includes('readonly: { enabled: true }')), '405 Method not allowed'],
     [isFull(estate, first.store), `500 ${NO_SPACE}`],

@@ -74,7 +74,7 @@ export const tools: readonly Tool[] = [
     does: 'How a cluster is now: health, versions, majorities, ends of certificates and support, differences from its playbook',
     takes: { playbook: PLAYBOOK },
     needs: ['playbook'],
-    answer: ({ playbook = '' }, io) => status({ file: playbook, json: false }, io),
+    answer: ({ playbook = '' }, io) => status({ file: playbook, json: false, withoutPush: true }, io),
   },
   {
     name: 'explain',

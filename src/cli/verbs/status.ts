@@ -24,13 +24,16 @@ export interface StatusArgs {
   readonly every?: string
   /** Drills that were carried out from here. */
   readonly drillsDir?: string
+  /** Try no push to the open registry. */
+  readonly withoutPush?: true
 }
 
 /** What is there now. Hosts that cannot be asked are part of the answer. @returns a code that says how it is, see `exitOfStatus` */
 export async function status(args: StatusArgs, io: Io): Promise<number> {
   const everySeconds = secondsOf(args.every ?? '10s', '--every')
   const playbook = await loadValidPlaybook(args.file, io)
-  const { topology, digest } = playbook
+  const { digest } = playbook
+  const topology = { ...playbook.topology, ...(args.withoutPush && { withoutPush: true as const }) }
   const overdue = overdueDrills(playbook.path, topology.hosts, args.drillsDir ?? '.runbook/drills', io)
   const first = await readHosts(playbook, products, 'look', io)
   const { world, sessions } = first

@@ -225,6 +225,11 @@ describe('the status of the registry', () => {
     expect(health.state).toBe('degraded')
   })
 
+  it('tries no push where it may write nothing', async () => {
+    const { rows } = await statusOf({ ...topology, withoutPush: true }, withFullStorage())
+    expect(rows.at(-1)?.detail).toContain('no push was tried')
+  })
+
   it('advises no recipe that would put outdated members back into the balancers', async () => {
     const begun = await applyEdited(newSecret, whole, until('registry.member@r1'))
     const facts = await look(newSecret, stageOf(newSecret, begun))

@@ -10,6 +10,7 @@ import { accountScript } from '../account.ts'
 import { folderOf } from '../config.ts'
 import { askMember, passwords, schemeOf, sees, testerOf } from '../facts.ts'
 import { testImage } from '../image.ts'
+import { pullThroughMirror, requireUpstream } from '../mirror.ts'
 import { nfsMount, outdatedExport } from '../mount.ts'
 import { paths } from '../paths.ts'
 import { balancerOpsFor, isCovered, isIncompatible, type MemberState } from '../rollout.ts'
@@ -62,6 +63,7 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): St
     needs,
     requires: cover.map(check => ({ ...check, withinSeconds: COVERED_WITHIN_SECONDS })),
     run: [
+      ...requireUpstream(spec),
       ...(spec.image === undefined ? [scriptOp(accountScript, 'account', [String(spec.uid)])] : []),
       ...(remount ? [] : prepareFolder(topology, spec)),
       ...outOfService(balancers, [
@@ -74,7 +76,7 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): St
           : []),
         ...installFiles(context, spec, host),
         ...restartUntil(answersAsWanted(spec, host)),
-        ...(isMirror ? [] : [pushTestImage(topology, spec, host)]),
+        ...(isMirror ? pullThroughMirror(spec) : [pushTestImage(topology, spec, host)]),
         // A client of a network file system may hold an old listing for up to a minute.
         ...(seesPrevious.length === 0 ? [] : [{ await: seesPrevious, withinSeconds: 90 }]),
       ]),
