@@ -2,34 +2,35 @@ import type { Fence } from './agent/lease.ts'
 import type { Session } from './session.ts'
 
 export interface EffectGuard {
-  /** Awaited before each effect leaves. */
+  /** Awaited before each operation that changes the host. */
   readonly before?: () => Promise<void>
-  /** Effects begin only while the host is held under it. */
+  /** If set, the host rejects changes unless this lease is still current. */
   readonly fence?: Fence
 }
 
-/** What asks, or keeps notes of runs. */
+/** Session methods that only read from the host or store run records. */
 type Harmless = 'probe' | 'lease' | 'keep' | 'audit' | 'hostKey' | 'read' | 'close'
-/** All other members of a session are effects: the compiler wants a new one here. */
+/** All other session methods. Adding a method to `Session` causes a compile error until the method is classified. */
 type Effects = { readonly [name in Exclude<keyof Session, Harmless>]: unknown }
 
-/** The same session with every kind of effect guarded. The one place that names them all. */
+/** Wraps a session so that every method that changes the host applies the guard. */
 export function guardEffects(session: Session, { before, fence }: EffectGuard): Session {
-  const after = async <Answer>(act: () => Promise<Answer>): Promise<Answer> => {
+  const guarded = async <Answer>(act: () => Promise<Answer>): Promise<Answer> => {
     await before?.()
     return act()
   }
-  const under = fence && { fence }
+  const fenceOption = fence && { fence }
   const effects = {
-    exec: (line, options) => after(() => session.exec(line, { ...options, ...under })),
-    write: (path, content, mode, own) => after(() => session.write(path, content, mode, fence ?? own)),
-    batch: session.batch && (steps => after(async () => session.batch?.({ ...steps, ...under }))),
+    exec: (line, options) => guarded(() => session.exec(line, { ...options, ...fenceOption })),
+    write: (path, content, mode, callerFence) =>
+      guarded(() => session.write(path, content, mode, fence ?? callerFence)),
+    batch: session.batch && (steps => guarded(async () => session.batch?.({ ...steps, ...fenceOption }))),
     take:
       session.take &&
-      ((path, from, bytes, mode, own) =>
-        after(
+      ((path, from, bytes, mode, callerFence) =>
+        guarded(
           () =>
-            session.take?.(path, from, bytes, mode, fence ?? own) ??
+            session.take?.(path, from, bytes, mode, fence ?? callerFence) ??
             Promise.reject(new Error('it takes no files')),
         )),
   } satisfies Effects & { readonly [name in keyof Effects]: Session[name] | undefined }

@@ -1,17 +1,17 @@
 import type { Connect, Session } from './session.ts'
 
-/** A command that changes something was asked of a session that may only look. A fault of ours, never of the user. */
+/** A change was attempted on a read-only session. This always indicates a bug in runbook. */
 export class ReadOnly extends Error {
   override readonly name = 'ReadOnly'
 }
 
-/** The same hosts, only to look at: `exec` and `write` throw before anything is sent. For plan, status and dry runs. */
+/** Wraps `connect` so that `exec` and `write` throw before sending anything. Used by plan, status and dry runs. */
 export function readonly(connect: Connect): Connect {
   return async host => {
     const session = await connect(host)
-    const refuse = (what: string): never => {
+    const refuse = (action: string): never => {
       throw new ReadOnly(
-        `${what} on ${host.name} in a session that may only look; this is a fault in runbook`,
+        `${action} on ${host.name} in a session that may only look; this is a fault in runbook`,
       )
     }
     return {

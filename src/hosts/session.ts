@@ -3,27 +3,24 @@ import type { Host } from '../plan/step.ts'
 import type { Batch, BatchStop } from './protocol/batch.ts'
 import type { Fence, KeepAct, LeaseAct, LeaseSeen } from './agent/lease.ts'
 
-/** A command with every value bound. */
+/** A command that is ready to run, with all placeholders and secrets resolved. */
 export interface Line {
   readonly argv: readonly string[]
   readonly stdin?: string
   readonly env: { readonly [name: string]: string }
-  /** A question that is answered at once: the host keeps no time limit for it. */
+  /** True if the command returns immediately, so the host does not need to enforce a timeout. */
   readonly quick?: true
 }
 
 export interface ExecOptions {
   /**
-   * Same name, same effect: the host keeps the command's exit and output under this name. A host that has run it
-   * answers again instead of running it again; a host that is running it is attached to.
+   * The job name, which makes the command idempotent. If the host already has a job with this name, the call attaches
+   * to that job or returns its stored result.
    */
   readonly job: string
-  /**
-   * Never begin it: only say what became of a job begun earlier. A job the host does not know ends with `code: undefined`,
-   * because nobody can say whether it never began or was forgotten.
-   */
+  /** Never start the job, only fetch the result of an earlier start. An unknown job yields `code: undefined`. */
   readonly attachOnly?: true
-  /** Begin it only while the host is still ours. @throws Fenced from `exec` otherwise */
+  /** Start the job only if this lease is still current. Otherwise `exec` throws Fenced. */
   readonly fence?: Fence
   readonly timeoutMs: number
   readonly onLine: (stream: 'out' | 'err', text: string) => void
@@ -31,60 +28,54 @@ export interface ExecOptions {
 
 export interface ProbeOptions {
   readonly timeoutMs: number
-  /** Told who holds the host, as it was just before the questions were answered. Costs no round trip. */
-  readonly onLease?: (seen: LeaseSeen) => void
+  /** Receives the host's lease, which is read in the same round trip just before the probes run. */
+  readonly onLease?: (lease: LeaseSeen) => void
 }
 
-/** The exit code that stands for a stop by the time limit, as the `timeout` command has it. A command may end with it by itself: `timedOut` tells. */
+/** The exit code of `timeout`. A command can also exit with 124 by itself, so check `timedOut` to be sure. */
 export const TIMED_OUT = 124
 
-/** An open way to one host. Methods may be called concurrently. */
+/** An open session with one host. Methods may be called concurrently, and throw Unreachable if the host is lost. */
 export interface Session {
-  /**
-   * Read-only commands, all in one round trip; answers stand in the order of the questions.
-   * @throws Unreachable when the host cannot be asked at all
-   */
+  /** Runs read-only commands in one round trip and returns their results in the same order. */
   probe(lines: readonly Line[], options: ProbeOptions): Promise<readonly Exit[]>
-  /**
-   * One effect. An exit nobody saw has `code: undefined`; one that its time limit stopped is `timedOut`.
-   * @throws Unreachable when the connection is gone and could not be made again
-   */
+  /** Runs a command that changes the host. The result has `code: undefined` if the outcome is unknown. */
   exec(line: Line, options: ExecOptions): Promise<Exit>
-  /** Puts a file in place atomically: temporary name in the same folder, mode first, then rename. */
+  /** Writes a file atomically, by renaming a temporary file that already has the right mode. */
   write(path: string, content: Uint8Array, mode: string, fence?: Fence): Promise<Exit>
   /**
-   * Short effects of several steps in one message; the host looks before and after each and halts at the first that does not come to its
-   * end. Answers where. Absent where a way to a host carries none. @throws Unreachable, and Fenced
+   * Runs several short steps in one round trip. The host checks each step before and after running it. Returns where
+   * the batch stopped, or undefined if all steps succeeded.
+   * @throws Fenced
    */
   batch?(batch: Batch): Promise<BatchStop | undefined>
-  /** Absent where a session leads to nothing that can be held. @throws Unreachable */
+  /** Reads, takes, renews or ends the host's lease. Absent if the session does not support leases. */
   lease?(act: LeaseAct): Promise<LeaseSeen>
-  /** What runs keep on the host for others. Undefined: there is no such file, or it could not be written. @throws Unreachable */
+  /** Reads or writes run records stored on the host. Returns undefined if the file is missing or not writable. */
   keep?(act: KeepAct): Promise<Uint8Array | undefined>
-  /** The last lines of the host's audit log. @throws Unreachable */
+  /** Returns the last lines of the host's audit log. */
   audit?(lines: number): Promise<string>
-  /** The key that the host showed: 'ssh-ed25519 SHA256:…'. Absent, or undefined: this way to it knows of no key. @throws Unreachable */
+  /** Returns the host key as 'ssh-ed25519 SHA256:…', or undefined if the transport has no host key. */
   hostKey?(): Promise<string | undefined>
   /**
-   * A piece of a big file: `blocks` blocks of BLOCK_BYTES (calls.ts) from the `from`th on, and the size of the whole. Undefined: there
-   * is no such file. Absent where a way to a host carries none. @throws Unreachable
+   * Reads `blocks` blocks of BLOCK_BYTES from a file, starting at block `from`. Returns undefined if the file is
+   * missing.
    */
   read?(path: string, from: number, blocks: number): Promise<Piece | undefined>
-  /** Cuts the file off after `from` blocks and puts the bytes behind them; with `from` 0 it is made anew with this mode. May be repeated. */
+  /** Truncates the file after `from` blocks and appends the bytes. Creates the file if `from` is 0. Safe to retry. */
   take?(path: string, from: number, bytes: Uint8Array | Source, mode: string, fence?: Fence): Promise<Exit>
   close(): Promise<void>
 }
 
-/** Bytes that are read only as the line takes them, and from their beginning again when it was lost. */
+/** A stream of bytes that can be read again from the start after a lost connection. */
 export interface Source {
-  /** So many come. */
   readonly length: number
   readonly read: () => AsyncIterable<Uint8Array>
 }
 
 export interface Piece {
   readonly bytes: Uint8Array
-  /** Of the whole file. */
+  /** Size of the whole file in bytes. */
   readonly size: number
 }
 
@@ -93,7 +84,7 @@ export type Connect = (host: Host) => Promise<Session>
 
 export type UnreachableReason = 'connect' | 'hostkey' | 'auth' | 'sudo' | 'lost' | 'timeout'
 
-/** The host could not be reached or did not let us in. Its message says what was tried and what to do next. */
+/** The connection or login to a host failed. `help` tells the user what to do next. */
 export class Unreachable extends Error {
   override readonly name = 'Unreachable'
   readonly host: string

@@ -1,22 +1,21 @@
 import { constants } from 'node:os'
 
 /**
- * Ends this process as a signal does that nobody handles. To the first process of a container the kernel does nothing then:
- * https://docs.docker.com/engine/containers/run/ ("foreground").
+ * Terminates the process with the signal. The kernel ignores unhandled signals for PID 1 in a container, so PID 1 exits
+ * explicitly. See https://docs.docker.com/engine/containers/run/.
  */
 export function endBy(signal: 'SIGINT' | 'SIGTERM'): void {
   if (process.pid === 1) process.exit(128 + constants.signals[signal])
   process.kill(process.pid, signal)
 }
 
-/** Lets Ctrl-C and SIGTERM end the first process of a container, too, unless a command handles them. */
+/** Makes Ctrl-C and SIGTERM work when runbook is PID 1 in a container. */
 export function heedSignals(): void {
   if (process.pid === 1) process.on('SIGINT', last).on('SIGTERM', last)
 }
 
-/** Whether others than `own` decide what becomes of a signal. */
-export function isHandledBeside(signal: NodeJS.Signals, own?: (signal: 'SIGINT') => void): boolean {
-  return process.listeners(signal).some(one => one !== own && one !== last)
+export function isHandledBeside(signal: NodeJS.Signals, ownHandler?: (signal: 'SIGINT') => void): boolean {
+  return process.listeners(signal).some(listener => listener !== ownHandler && listener !== last)
 }
 
 function last(signal: NodeJS.Signals): void {

@@ -1,22 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Connection, connectionTo, type Dbos } from './dbos.ts'
 
-/** Locks of this class in the database are workers that live. */
+/** The class of the PostgreSQL advisory locks that live workers hold. */
 const WORKERS = 0x72756e62
 const PAUSE_MS = 2000
-/** A worker counts as gone when it was missing so often in a row: all lose their connection when the database is started anew. */
+/** A worker counts as dead only after several missed polls, because a database restart disconnects all workers briefly. */
 const MISSED = 3
 
 /**
- * Says that this worker lives, and gives the work of those that do not to others. A worker holds a lock on its connection to the database, which
- * ends with its process; a machine that vanished is noticed within a minute. Should one live after all, the locks on the hosts keep two apart.
- * @param self the engine's name for this worker
+ * Holds an advisory lock to show that this worker is alive, and reassigns the workflows of dead workers. TCP keepalives
+ * detect a vanished machine within a minute. If a worker is wrongly declared dead, host leases still prevent concurrent
+ * changes.
  */
 export async function watchWorkers(
   url: string,
-  self: string,
+  workerId: string,
   { DBOS }: Dbos,
-  say: (text: string) => void,
+  log: (text: string) => void,
 ): Promise<never> {
   for (;;) {
     const connection = connectionTo(url)
@@ -25,14 +25,14 @@ export async function watchWorkers(
       await connection.query('SET tcp_keepalives_idle = 20')
       await connection.query('SET tcp_keepalives_interval = 10')
       await connection.query('SET tcp_keepalives_count = 4')
-      await lock(connection, self)
+      await lock(connection, workerId)
       const missed = new Map<string, number>()
       for (;;) {
         await sleep(PAUSE_MS)
         await connection.query('SELECT 1')
         const others = new Set<string>()
         for (const { executorId } of await pending(DBOS))
-          if (executorId !== undefined && executorId !== self) others.add(executorId)
+          if (executorId !== undefined && executorId !== workerId) others.add(executorId)
         for (const other of missed.keys()) if (!others.has(other)) missed.delete(other)
         for (const other of others) {
           if (!(await lock(connection, other))) missed.delete(other)
@@ -40,7 +40,7 @@ export async function watchWorkers(
             try {
               const count = (missed.get(other) ?? 0) + 1
               missed.set(other, count)
-              if (count >= MISSED) await takeOver(other, DBOS, say)
+              if (count >= MISSED) await takeOver(other, DBOS, log)
             } finally {
               await connection.query('SELECT pg_advisory_unlock($1, hashtext($2))', [WORKERS, other])
             }
@@ -48,7 +48,7 @@ export async function watchWorkers(
         }
       }
     } catch {
-      // The database is away: the engine says so, and waits for it as we do.
+      // The database is unreachable. DBOS already logs the error, so just reconnect.
       await connection.end().catch(() => undefined)
       await sleep(PAUSE_MS)
     }
@@ -71,10 +71,10 @@ const pending = (DBOS: Dbos['DBOS'], executorId?: string) =>
     ...(executorId !== undefined && { executorId }),
   })
 
-/** Only while the lock of the one that is gone is held: two that do it at once would take it from each other. */
-async function takeOver(gone: string, DBOS: Dbos['DBOS'], say: (text: string) => void): Promise<void> {
-  for (const { workflowID, queueName } of await pending(DBOS, gone)) {
-    say(`${workflowID} goes on: its worker ${gone} is gone\n`)
+/** Call only while holding the dead worker's lock, so that two workers do not take over the same workflows. */
+async function takeOver(deadWorker: string, DBOS: Dbos['DBOS'], log: (text: string) => void): Promise<void> {
+  for (const { workflowID, queueName } of await pending(DBOS, deadWorker)) {
+    log(`${workflowID} goes on: its worker ${deadWorker} is gone\n`)
     await DBOS.resumeWorkflow(workflowID, queueName === undefined ? {} : { queueName })
   }
 }

@@ -2,7 +2,7 @@ import { exits } from '../workflow/terminal/exit.ts'
 import type { Dbos } from './dbos.ts'
 import { names } from './names.ts'
 
-/** What somebody wants done. Words for `runbook plan`, never a secret. */
+/** A requested change: the arguments for `runbook plan` and the requester. Never contains secrets. */
 export interface Wanted {
   readonly file: string
   readonly by: string
@@ -11,74 +11,75 @@ export interface Wanted {
   readonly only?: string
 }
 
-/** What a change hears while it waits. */
+/** A message sent to a change that is waiting for approval. */
 export type Heard =
   | {
       readonly kind: 'approval'
       readonly by: string
-      /** The plan that was signed: no other is approved by it. */
+      /** The digest of the signed plan. The approval is valid for that plan only. */
       readonly digest: string
       readonly signature: string
     }
   | { readonly kind: 'withdrawn'; readonly by: string }
 export type Approval = Extract<Heard, { kind: 'approval' }>
 
-/** What became of `runbook plan`. */
 export interface Planned {
   readonly code: number
   readonly said: string
-  /** The saved plan, where there is something to do. */
+  /** The saved plan as JSON. Absent if planning failed or there is nothing to change. */
   readonly plan?: string
   readonly digest?: string
 }
 
-/** The end of a change, or of a plan that never began. */
+/** The exit code and final output of a stage. */
 export interface End {
   readonly code: number
   readonly said: string
 }
 
-/** What a change is made of. Each may be begun again by another worker, and must then go on with what the first one did. */
+/** The stages of a change. Each stage must be safe for another worker to restart after a crash. */
 export interface Stages {
-  readonly plan: (id: string, wanted: Wanted) => Promise<Planned>
-  /** Who has still to sign; null: nobody. */
+  readonly plan: (id: string, request: Wanted) => Promise<Planned>
+  /** Returns a result that lists the missing approvals, or null if the plan is fully approved. */
   readonly missing: (
     id: string,
-    wanted: Wanted,
+    request: Wanted,
     plan: string,
-    given: readonly Approval[],
+    approvals: readonly Approval[],
   ) => Promise<End | null>
-  readonly apply: (id: string, wanted: Wanted, plan: string, given: readonly Approval[]) => Promise<End>
+  readonly apply: (id: string, request: Wanted, plan: string, approvals: readonly Approval[]) => Promise<End>
 }
 
-/** Nobody waits longer for an approval. */
 const APPROVAL_SECONDS = 30 * 86_400
-/** So often a plan may have moved before it could be applied. */
+/** Maximum number of times to plan when the cluster keeps changing before the plan is applied. */
 const MOST_PLANS = 20
 
-/** One change from its plan to its end: the engine keeps what each step gave, and begins a step again whose end it has not heard. */
-export function changeOf({ DBOS }: Dbos, stages: Stages): (wanted: Wanted) => Promise<End> {
-  return async wanted => {
+/**
+ * Creates the durable workflow that plans a change, waits for approvals and applies the plan. DBOS stores each step's
+ * result and reruns interrupted steps.
+ */
+export function changeOf({ DBOS }: Dbos, stages: Stages): (request: Wanted) => Promise<End> {
+  return async request => {
     const id = DBOS.workflowID ?? ''
-    let given: readonly Approval[] = []
+    let approvals: readonly Approval[] = []
     for (let plans = 0; plans < MOST_PLANS; plans++) {
-      const planned = await DBOS.runStep(() => stages.plan(id, wanted), { name: names.plan })
+      const planned = await DBOS.runStep(() => stages.plan(id, request), { name: names.plan })
       const { plan, code, said } = planned
       if (plan === undefined) return { code, said }
       for (;;) {
-        const missing = await DBOS.runStep(() => stages.missing(id, wanted, plan, given), {
+        const missing = await DBOS.runStep(() => stages.missing(id, request, plan, approvals), {
           name: names.approvals,
         })
         if (missing === null) break
         if (missing.code !== exits.unanswered) return missing
-        const heard = await DBOS.recv<Heard>(names.heard, { timeoutSeconds: APPROVAL_SECONDS })
-        if (heard === null)
+        const message = await DBOS.recv<Heard>(names.heard, { timeoutSeconds: APPROVAL_SECONDS })
+        if (message === null)
           return { code: exits.unanswered, said: `nobody answered for 30 days\n${missing.said}` }
-        if (heard.kind === 'withdrawn')
-          return { code: exits.unanswered, said: `withdrawn by ${heard.by}; nothing was changed` }
-        given = [...given.filter(({ by }) => by !== heard.by), heard]
+        if (message.kind === 'withdrawn')
+          return { code: exits.unanswered, said: `withdrawn by ${message.by}; nothing was changed` }
+        approvals = [...approvals.filter(({ by }) => by !== message.by), message]
       }
-      const end = await DBOS.runStep(() => stages.apply(id, wanted, plan, given), {
+      const end = await DBOS.runStep(() => stages.apply(id, request, plan, approvals), {
         name: names.apply,
       })
       if (end.code !== exits.stale) return end

@@ -1,17 +1,15 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { constants } from 'node:os'
 
-/** How a `runbook` ended that a worker had started. */
 export interface Ended {
-  /** As `runbook` says it; 128 and more: a signal ended it. */
+  /** The exit code, or 128 plus the signal number if a signal ended the process. */
   readonly code: number
-  /** By `kill -9`, or by the system for want of memory: it may be begun again. */
+  /** True if the process was ended by SIGKILL, for example by the out-of-memory killer. */
   readonly isKilled: boolean
   readonly out: string
   readonly err: string
 }
 
-/** The last words of both streams. */
 export function lastWords({ out, err }: Ended): string {
   const end = (text: string): readonly string[] => text.trimEnd().split('\n').slice(-LINES)
   return `${[...end(err), ...end(out).slice(-5)].join('\n').trim()}\n`
@@ -20,45 +18,45 @@ export function lastWords({ out, err }: Ended): string {
 const running = new Set<ChildProcess>()
 let isStopping = false
 
-/** So many lines of each stream are kept of a run: what it did stands in its journal. */
+/** Number of trailing output lines to keep. The full record is in the run's journal. */
 const LINES = 40
 
-/** What only looks is begun again where it was killed. */
+/** Commands that are retried automatically if they are killed. */
 const reading = [['plan'], ['lock', 'status'], ['drill', 'check'], ['drill', 'report']]
 const TRIES = 5
 
 /**
- * Starts the `runbook` that we are as a process of its own. Never rejects, and never resolves once this worker is told to stop: what it was at
- * is not over then, and another worker goes on with it.
+ * Runs runbook as a child process. Never rejects. Never resolves once the worker is stopping, so that the step stays
+ * unfinished and another worker picks it up.
  */
-export async function runbook(words: readonly string[], cwd: string): Promise<Ended> {
-  const program = [...process.execArgv, process.argv[1] ?? '', ...words]
-  const isHarmless = reading.some(only => only.every((word, i) => words[i] === word))
+export async function runbook(args: readonly string[], cwd: string): Promise<Ended> {
+  const program = [...process.execArgv, process.argv[1] ?? '', ...args]
+  const isReadOnly = reading.some(command => command.every((word, i) => args[i] === word))
   for (let tries = 1; ; tries++) {
     const ended = await run(process.execPath, program, cwd, { RUNBOOK_NO_INPUT: '1' })
-    if (!ended.isKilled || !isHarmless || tries === TRIES) return ended
+    if (!ended.isKilled || !isReadOnly || tries === TRIES) return ended
   }
 }
 
-/** The same for any program. `input` is what it gets on standard input. */
+/** Runs a program with `input` on stdin. Never resolves once the worker is stopping. */
 export async function run(
   program: string,
-  words: readonly string[],
+  args: readonly string[],
   cwd: string,
   env: { readonly [name: string]: string },
   input = '',
 ): Promise<Ended> {
   if (isStopping) await new Promise(() => undefined)
-  // In a group of its own: Ctrl-C at the worker reaches it once, from us.
-  const child = spawn(program, words, { cwd, env: { ...process.env, ...env }, detached: true })
+  // Use a separate process group, so that Ctrl-C reaches the child only once, forwarded by the worker.
+  const child = spawn(program, args, { cwd, env: { ...process.env, ...env }, detached: true })
   running.add(child)
-  const said = { out: '', err: '' }
+  const output = { out: '', err: '' }
   for (const [name, stream] of [['out', child.stdout] as const, ['err', child.stderr] as const])
-    stream.setEncoding('utf8').on('data', (text: string) => (said[name] += text))
+    stream.setEncoding('utf8').on('data', (text: string) => (output[name] += text))
   child.stdin.on('error', () => undefined).end(input)
   const end = await new Promise<Pick<Ended, 'code' | 'isKilled'>>(resolve => {
     child.once('error', error => {
-      said.err += `${program}: ${error.message}\n`
+      output.err += `${program}: ${error.message}\n`
       resolve({ code: 127, isKilled: false })
     })
     child.once('close', (exit, signal) => {
@@ -68,10 +66,10 @@ export async function run(
   })
   running.delete(child)
   if (isStopping) await new Promise(() => undefined)
-  return { ...end, ...said }
+  return { ...end, ...output }
 }
 
-/** Tells all of them to stop, as Ctrl-C does, and waits until they have: hosts are given back, and what is left can be resumed. */
+/** Sends SIGTERM to all children and waits for them to release their hosts and exit. */
 export async function stopAll(): Promise<void> {
   isStopping = true
   const ends = [...running].map(child => new Promise(resolve => child.once('close', resolve)))

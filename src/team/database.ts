@@ -6,28 +6,28 @@ import type { Io } from '../workflow/terminal/io.ts'
 import { knownServer, startServer } from './postgres.ts'
 import { TEAM_DIR } from './stages.ts'
 
-/** The variable with the URL of the team's database, unless `--database` says where that is found. */
+/** The environment variable with the database URL, used if `--database` is not given. */
 const VARIABLE = 'RUNBOOK_TEAM_DATABASE'
 
 /**
- * The URL of the team's database: the one that is named, else that of the server of this folder.
- * @param given a reference as `env:NAME` or `file:PATH`, since a URL may have a password, or a URL without one
- * @throws Quit when there is none, or a password would be seen by everybody on this machine
+ * Returns the configured database URL, or else the URL of this folder's local PostgreSQL server.
+ * @param databaseFlag a reference such as `env:NAME` or `file:PATH`, or a URL without a password
+ * @throws Quit if there is no database or the URL on the command line contains a password
  */
-export async function databaseOf(given: string | undefined, io: Io): Promise<string> {
-  return (await namedDatabase(given, io)) ?? knownHere(io)
+export async function databaseOf(databaseFlag: string | undefined, io: Io): Promise<string> {
+  return (await namedDatabase(databaseFlag, io)) ?? knownHere(io)
 }
 
-/** The same for a worker, which starts the server of this folder where none is named. */
-export async function databaseToServe(given: string | undefined, io: Io): Promise<string> {
-  const named = await namedDatabase(given, io)
+/** Returns the configured database URL, or else starts this folder's local PostgreSQL server. */
+export async function databaseToServe(databaseFlag: string | undefined, io: Io): Promise<string> {
+  const named = await namedDatabase(databaseFlag, io)
   if (named !== undefined) return named
   const { url, stop } = await startServer(serverFolder(io))
   io.err(`database: a PostgreSQL of this folder; it stays up. To end it, ${stop}\n`)
   return url
 }
 
-/** Of root's folders the user who runs PostgreSQL for root may see nothing: its data are elsewhere then. */
+/** For root, the data goes under /var/lib, because the postgres user usually cannot read root's folders. */
 function serverFolder({ cwd }: Io): string {
   if (process.getuid?.() !== 0) return join(cwd, TEAM_DIR, 'postgres')
   return join('/var/lib/runbook-team', createHash('sha256').update(cwd).digest('hex').slice(0, 16))
@@ -43,8 +43,8 @@ function knownHere(io: Io): string {
   )
 }
 
-async function namedDatabase(given: string | undefined, io: Io): Promise<string | undefined> {
-  const reference = given ?? ((io.env[VARIABLE] ?? '') === '' ? undefined : `env:${VARIABLE}`)
+async function namedDatabase(databaseFlag: string | undefined, io: Io): Promise<string | undefined> {
+  const reference = databaseFlag ?? ((io.env[VARIABLE] ?? '') === '' ? undefined : `env:${VARIABLE}`)
   if (reference === undefined) return undefined
   const isUrl = /^postgres(ql)?:\/\//.test(reference)
   const url = isUrl

@@ -3,17 +3,17 @@ import type * as Sdk from '@dbos-inc/dbos-sdk'
 import { packageRoot } from '../workflow/terminal/package.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 
-/** The engine of team mode, an optional part. */
+/** The DBOS workflow engine, an optional dependency that only team mode needs. */
 export type Dbos = typeof Sdk
 
 const NAME = '@dbos-inc/dbos-sdk'
 
-/** @throws Quit that says how to install it */
+/** @throws Quit with installation instructions if DBOS is not installed */
 export function loadDbos(): Dbos {
-  // The engine's driver warns of how the engine calls it, which nobody here can change.
+  // Silence deprecation warnings that DBOS triggers in its PostgreSQL driver.
   process.noDeprecation = true
   try {
-    // Never part of the shipped program: it is there only where somebody installed it.
+    // DBOS is not bundled, so load it from node_modules at run time.
     return createRequire(import.meta.url)(NAME) as Dbos
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
@@ -25,7 +25,7 @@ export function loadDbos(): Dbos {
   }
 }
 
-/** One connection to the database, as far as it is used here. */
+/** The part of the `pg` client that team mode uses. */
 export interface Connection {
   connect(): Promise<void>
   query(text: string, values?: readonly unknown[]): Promise<{ readonly rows: readonly Row[] }>
@@ -34,17 +34,16 @@ export interface Connection {
 }
 type Row = { readonly [column: string]: unknown }
 
-/** A connection of the same driver that the engine has. Not open yet. */
+/** Creates an unconnected client, using the `pg` package that DBOS depends on. */
 export function connectionTo(url: string): Connection {
-  const beside = createRequire(createRequire(import.meta.url).resolve(NAME))
-  const { Client } = beside('pg') as { readonly Client: new (options: object) => Connection }
+  const requireFromDbos = createRequire(createRequire(import.meta.url).resolve(NAME))
+  const { Client } = requireFromDbos('pg') as { readonly Client: new (options: object) => Connection }
   const client = new Client({ connectionString: url, keepAlive: true, connectionTimeoutMillis: 30_000 })
-  // Without a listener a lost connection would end the process. Whoever asks next is told.
+  // Without an error listener, a lost connection would crash the process. The next query reports the error.
   client.on('error', () => undefined)
   return client
 }
 
-/** When the database does not answer. */
 export function awayFrom(message: string): Quit {
   return new Quit(
     'unreachable',

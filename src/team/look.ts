@@ -9,17 +9,16 @@ import { type Ended, lastWords, run, runbook } from './child.ts'
 import type { Schedule } from './settings.ts'
 import { carryOut, fileOf, folderFor } from './stages.ts'
 
-/** What a schedule found. */
 export interface Found {
   readonly code: number
-  /** What is not as it should be, in words that stay the same as long as it does. */
+  /** The problems found. Each text stays the same between runs, so that changes can be detected. */
   readonly wrong: readonly string[]
   readonly said: string
 }
 
 /**
- * Does what a schedule says, once.
- * @param id names this time of the schedule: begun again by another worker, it goes on
+ * Runs a scheduled task once.
+ * @param id identifies this occurrence, so that another worker can continue it after a crash
  */
 export async function look({ does, file }: Schedule, id: string, io: Io): Promise<Found> {
   let target: string
@@ -30,12 +29,12 @@ export async function look({ does, file }: Schedule, id: string, io: Io): Promis
     return { code: exits[error.exit], wrong: [error.message], said: '' }
   }
   const folder = folderFor('schedules', id, io.cwd)
-  const looked = await lookIn(folder)
-  // What a backup needs to be gone on with by hand stays.
-  if (does !== 'backup' || looked.code === exits.ok) rmSync(folder, { recursive: true, force: true })
-  return looked
+  const result = await runIn(folder)
+  // Keep the folder of a failed backup, so that an operator can resume the backup.
+  if (does !== 'backup' || result.code === exits.ok) rmSync(folder, { recursive: true, force: true })
+  return result
 
-  async function lookIn(folder: string): Promise<Found> {
+  async function runIn(folder: string): Promise<Found> {
     switch (does) {
       case 'drift': {
         const path = join(folder, 'plan.json')
@@ -69,10 +68,10 @@ export async function look({ does, file }: Schedule, id: string, io: Io): Promis
 
 function found(ended: Ended, wrong: readonly string[]): Found {
   const { code } = ended
-  const isRight = code === exits.ok
+  const isOk = code === exits.ok
   return {
     code,
-    wrong: isRight || wrong.length > 0 ? wrong : [`exit code ${code}`],
+    wrong: isOk || wrong.length > 0 ? wrong : [`exit code ${code}`],
     said: lastWords(ended),
   }
 }
@@ -92,27 +91,26 @@ function guardsOf(out: string): readonly string[] {
       ok === true ? [] : [`${guard}: ${ok === null ? 'not told' : 'no'}`],
     )
   } catch {
-    // It was refused before it began, and said why.
+    // There is no report, because the drill was rejected before it started.
     return []
   }
 }
 
-/** Whether somebody should hear of it: something is wrong that was not, or is right again. */
-export function isNews(now: Found, before: Pick<Found, 'wrong'> | undefined): boolean {
-  return JSON.stringify(now.wrong) !== JSON.stringify(before?.wrong ?? [])
+export function isNews(current: Found, previous: Pick<Found, 'wrong'> | undefined): boolean {
+  return JSON.stringify(current.wrong) !== JSON.stringify(previous?.wrong ?? [])
 }
 
-/** Gives the report to the team's own command. @returns what is wrong with that command, if anything */
+/** Pipes the report to the team's notification command. Returns an error message if that command fails. */
 export async function tell(
   command: readonly string[],
   { name, does, file }: Schedule,
   { code, wrong, said }: Found,
   io: Io,
 ): Promise<string | undefined> {
-  const [program = '', ...words] = command
+  const [program = '', ...args] = command
   const head = `${name} (${does} of ${file}): ${wrong.length === 0 ? 'all is well again' : `${wrong.length} to look at`}`
-  const report = `${[head, ...wrong.map(one => `- ${one}`)].join('\n')}\n\n${said}`
+  const report = `${[head, ...wrong.map(problem => `- ${problem}`)].join('\n')}\n\n${said}`
   const env = { RUNBOOK_SCHEDULE: name, RUNBOOK_EXIT_CODE: String(code) }
-  const ended = await run(program, words, io.cwd, env, report)
+  const ended = await run(program, args, io.cwd, env, report)
   return ended.code === 0 ? undefined : `${program} ended with ${ended.code}: ${lastWords(ended).trim()}`
 }

@@ -1,7 +1,6 @@
-/** The name of the application in the engine's tables. */
 export const APPLICATION = 'runbook'
 
-/** Names that are stored: of the workflow, its steps, its messages and its queue. */
+/** Names of workflows, steps, messages and queues. These are stored in the database and must not change. */
 export const names = {
   change: 'change',
   changes: 'changes',

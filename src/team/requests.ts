@@ -7,49 +7,48 @@ import type { Found } from './look.ts'
 import { APPLICATION, names } from './names.ts'
 import type { Schedule } from './settings.ts'
 
-/** Where a change is. 'planning' also while it waits for the cluster, as one change at a time is made to it. */
+/** The progress of a change. Only one change per cluster runs at a time, so 'planning' can include waiting. */
 export type Stage = 'waiting' | 'planning' | 'to approve' | 'applying' | 'over'
 
-/** A change as people and programs see it. */
 export interface Change {
   readonly id: string
   readonly cluster: string
   readonly file: string
   readonly by: string
-  /** RFC 3339. */
+  /** The creation time in RFC 3339 format. */
   readonly at: string
   readonly stage: Stage
-  /** Of the plan that counts now. */
+  /** The digest of the current plan. */
   readonly digest?: string
-  /** Whose signatures it has, and for another plan too: only those of `digest` count. */
+  /** All approvals received. Only approvals whose digest matches the current plan are valid. */
   readonly approvals: readonly { readonly by: string; readonly digest: string }[]
-  /** Who has still to sign. */
+  /** A message that lists the approvals still needed. */
   readonly missing?: string
-  /** How often its approvals were counted, and how many steps of any kind are on record. */
+  /** Number of times the approvals have been checked. */
   readonly counts: number
   readonly steps: number
-  /** The worker that has it, as the engine calls that one. */
+  /** The id of the worker that is processing the change. */
   readonly worker?: string
-  /** When it is over: as `runbook` says it. */
+  /** The exit code of runbook, set once the change has ended. */
   readonly code?: number
   readonly endedAt?: string
 }
 
-/** A schedule, and what it found last; nothing of that before it ran. */
+/** A schedule and its latest result. The result fields are absent before the first run. */
 export interface Scheduled extends Schedule {
   readonly code?: number
   readonly wrong?: readonly string[]
   readonly endedAt?: string
 }
 
-/** The requests of a team, as a client of its database sees them. */
+/** A database client for submitting and inspecting the team's changes. */
 export class Requests {
   readonly #client: DBOSClient
   private constructor(client: DBOSClient) {
     this.#client = client
   }
 
-  /** @throws Quit when the database does not answer, or no worker ever was there */
+  /** @throws Quit if the database is unreachable or no worker has initialized it */
   static async open(url: string): Promise<Requests> {
     const { DBOSClient } = loadDbos()
     await requireTables(url)
@@ -66,8 +65,8 @@ export class Requests {
     return this.#client.destroy()
   }
 
-  /** @returns the id of the change */
-  async ask(cluster: string, wanted: Wanted): Promise<string> {
+  /** Submits a change and returns its id. */
+  async ask(cluster: string, request: Wanted): Promise<string> {
     const stamp = new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')
     const id = `${stamp}-${cluster.replaceAll(/[^A-Za-z0-9._-]/g, '-')}-${randomBytes(2).toString('hex')}`
     await this.#client.enqueue(
@@ -78,28 +77,28 @@ export class Requests {
         workflowID: id,
         attributes: { cluster },
       },
-      wanted,
+      request,
     )
     return id
   }
 
-  async tell(id: string, heard: Heard): Promise<void> {
-    await this.#client.send(id, heard, names.heard)
+  async tell(id: string, message: Heard): Promise<void> {
+    await this.#client.send(id, message, names.heard)
   }
 
-  /** The newest last. */
-  async list(most: number): Promise<readonly Change[]> {
+  /** Returns the most recent changes, oldest first. */
+  async list(limit: number): Promise<readonly Change[]> {
     const found = await this.#client.listWorkflows({
       workflowName: names.change,
       sortDesc: true,
-      limit: most,
+      limit,
       loadInput: true,
       loadOutput: true,
     })
-    return Promise.all(found.reverse().map(one => this.#change(one)))
+    return Promise.all(found.reverse().map(workflow => this.#change(workflow)))
   }
 
-  /** What each schedule found when it last ended, by name. */
+  /** Returns all schedules with their latest results, sorted by name. */
   async schedules(): Promise<readonly Scheduled[]> {
     const all = await this.#client.listSchedules({ workflowName: names.tick })
     const found = await Promise.all(
@@ -112,13 +111,13 @@ export class Requests {
           loadOutput: true,
         })
         const { does, file } = context as Schedule
-        const seen = last?.output as Found | undefined
+        const result = last?.output as Found | undefined
         return {
           name: scheduleName,
           at: schedule,
           does,
           file,
-          ...(seen !== undefined && { code: seen.code, wrong: seen.wrong }),
+          ...(result !== undefined && { code: result.code, wrong: result.wrong }),
           ...(last?.completedAt !== undefined && { endedAt: new Date(last.completedAt).toISOString() }),
         }
       }),
@@ -126,7 +125,7 @@ export class Requests {
     return found.sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
-  /** @throws Quit when there is none of that id */
+  /** @throws Quit if there is no change with this id */
   async find(id: string): Promise<Change & { readonly plan?: string; readonly said: string }> {
     const [found] = await this.#client.listWorkflows({ workflowIDs: [id], workflowName: names.change })
     if (found === undefined)
@@ -146,27 +145,29 @@ export class Requests {
   }
 
   async #change(found: Stored, known?: readonly Step[]): Promise<Change> {
-    const wanted = found.input?.[0] as Wanted
+    const request = found.input?.[0] as Wanted
     const steps = known ?? (await this.#steps(found.workflowID))
     const plan = lastOf(steps, names.plan) as Planned | undefined
     const missing = lastOf(steps, names.approvals) as End | null | undefined
     const end = endOf(found)
-    // Those behind the last count are not counted yet.
+    // Ignore approvals that arrived after the last approval check.
     const counted = steps.slice(
       0,
       steps.findLastIndex(({ name }) => name === names.approvals),
     )
     const approvals = counted.flatMap(({ output }, i) => {
-      const heard = output as Heard | null | undefined
-      const isLast = !counted.slice(i + 1).some(one => isSame(one.output as Heard | null | undefined, heard))
-      return heard?.kind === 'approval' && isLast ? [{ by: heard.by, digest: heard.digest }] : []
+      const message = output as Heard | null | undefined
+      const isLast = !counted
+        .slice(i + 1)
+        .some(later => isSame(later.output as Heard | null | undefined, message))
+      return message?.kind === 'approval' && isLast ? [{ by: message.by, digest: message.digest }] : []
     })
     const stage = end === undefined ? stageOf(found, steps) : 'over'
     return {
       id: found.workflowID,
       cluster: found.queuePartitionKey ?? '',
-      file: wanted.file,
-      by: wanted.by,
+      file: request.file,
+      by: request.by,
       at: new Date(found.createdAt).toISOString(),
       stage,
       ...(plan?.digest !== undefined && { digest: plan.digest }),
@@ -181,7 +182,7 @@ export class Requests {
   }
 }
 
-/** What a change that is not over is at: its last step says what comes now. */
+/** Derives the stage of an unfinished change from its last completed step. */
 function stageOf({ status }: Stored, steps: readonly Step[]): Stage {
   const last = steps.findLast(({ name }) => !name.startsWith('DBOS.'))
   if (last === undefined) return status === 'ENQUEUED' ? 'waiting' : 'planning'
@@ -192,7 +193,7 @@ function stageOf({ status }: Stored, steps: readonly Step[]): Stage {
 type Stored = Awaited<ReturnType<DBOSClient['listWorkflows']>>[number]
 type Step = NonNullable<Awaited<ReturnType<DBOSClient['listWorkflowSteps']>>>[number]
 
-/** The engine itself would wait for its database for ever. */
+/** Fails fast if the database or its tables are missing. DBOS itself would wait forever. */
 async function requireTables(url: string): Promise<void> {
   const connection = connectionTo(url)
   try {
@@ -200,7 +201,7 @@ async function requireTables(url: string): Promise<void> {
     await connection.query('SELECT FROM dbos.workflow_status LIMIT 0')
   } catch (error) {
     const { code, message } = error as Error & { readonly code?: string }
-    // No such database, schema or table [postgresql.org/docs/current/errcodes-appendix.html].
+    // These codes mean a missing database, schema or table: https://postgresql.org/docs/current/errcodes-appendix.html
     if (code === '3D000' || code === '3F000' || code === '42P01')
       throw new Quit('usage', 'no worker ever used this database', 'runbook team start begins one')
     throw awayFrom(message)
@@ -209,7 +210,6 @@ async function requireTables(url: string): Promise<void> {
   }
 }
 
-/** Who signs the same plan twice has signed it once. */
 function isSame(a: Heard | null | undefined, b: Heard | null | undefined): boolean {
   return a?.kind === 'approval' && b?.kind === 'approval' && a.by === b.by && a.digest === b.digest
 }
@@ -217,10 +217,10 @@ function isSame(a: Heard | null | undefined, b: Heard | null | undefined): boole
 const mute = (): void => undefined
 
 function lastOf(steps: readonly Step[], name: string): unknown {
-  return steps.findLast(one => one.name === name)?.output
+  return steps.findLast(step => step.name === name)?.output
 }
 
-/** What threw in the worker is a fault of ours. */
+/** Returns undefined while the workflow is running. An exception in the worker is reported as a bug in runbook. */
 function endOf({ status, output, error }: Stored): End | undefined {
   if (status === 'SUCCESS') return output as End
   if (status === 'PENDING' || status === 'ENQUEUED' || status === 'DELAYED') return undefined

@@ -12,16 +12,14 @@ import { parseYaml } from '../playbook/yaml.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 
-/** The settings of a team, in the folder of its workers. */
 export const TEAM_FILE = 'team.yml'
 
-/** Something that is done regularly. */
 export interface Schedule {
   readonly name: string
-  /** As in a crontab. */
+  /** When to run, as a cron expression. */
   readonly at: string
   readonly does: 'drift' | 'readiness' | 'drills' | 'backup'
-  /** A playbook, a drill, or a folder of drills. */
+  /** The path of a playbook, a drill or a folder of drills. */
   readonly file: string
 }
 
@@ -31,33 +29,33 @@ export interface Settings {
   readonly schedules: readonly Schedule[]
 }
 
-/** Reads team.yml of this folder. Undefined: there is none. @throws Quit with every mistake at its place */
+/** Reads team.yml, or returns undefined if the file does not exist. Prints all errors and throws Quit if invalid. */
 export function readSettings(io: Pick<Io, 'cwd' | 'err' | 'coloured'>): Settings | undefined {
   const path = join(io.cwd, TEAM_FILE)
   if (!existsSync(path)) return undefined
   const source = readText(path, 'docs/team.md shows one')
   if (typeof source !== 'string') throw new Quit('invalid', source.message, source.help)
   const { root, problems } = parseYaml(source)
-  const isRight = root !== undefined && validate(root.value)
+  const isValid = root !== undefined && validate(root.value)
   const shape =
-    root === undefined || isRight
+    root === undefined || isValid
       ? []
       : shapeProblems(validate.errors ?? [], root, source, { schema, name: 'team' }).problems
   const all = [...problems, ...shape]
-  if (root === undefined || !isRight || all.length > 0) {
+  if (root === undefined || !isValid || all.length > 0) {
     const at = { file: TEAM_FILE, source, lines: linesOf(source) }
-    const told = sorted(
+    const diagnostics = sorted(
       all.map(problem => diagnosticAt(at, problem.range, { ...problem, severity: severityOf(problem.code) })),
     )
-    io.err(`${renderDiagnostics(told, io.coloured.err)}\n`)
-    throw new Quit('invalid', `${TEAM_FILE}: ${countLine(told)}; nothing was done`)
+    io.err(`${renderDiagnostics(diagnostics, io.coloured.err)}\n`)
+    throw new Quit('invalid', `${TEAM_FILE}: ${countLine(diagnostics)}; nothing was done`)
   }
   const { tell, metrics, schedules = {} } = root.value
   return {
     ...(tell && { tell }),
     ...(metrics !== undefined && { metrics }),
-    schedules: Object.entries(schedules).map(([name, { at, ...things }]) => {
-      const [does, file] = Object.entries(things)[0] as [Schedule['does'], string]
+    schedules: Object.entries(schedules).map(([name, { at, ...tasks }]) => {
+      const [does, file] = Object.entries(tasks)[0] as [Schedule['does'], string]
       return { name, at, does, file }
     }),
   }

@@ -9,30 +9,31 @@ import type { Io } from '../workflow/terminal/io.ts'
 import type { Approval, End, Stages, Wanted } from './change.ts'
 import { type Ended, lastWords, runbook } from './child.ts'
 
-/** Where a worker keeps files of changes, below its folder. */
+/** The folder for a worker's files, relative to its working directory. */
 export const TEAM_DIR = '.runbook/team'
 
-/** Hosts that somebody else holds are waited for so long. */
+/** How long to wait for hosts that another run has locked. */
 const WAIT_MS = 3_600_000
-/** A run of ours that is still at work, though its worker is gone, is waited for so long. */
+/** How long to wait for this change's own run, which may still be running after its worker died. */
 const WAIT_OWN_MS = 86_400_000
-/** One that is killed more often, for want of memory perhaps, is for a person to look at. */
+/** Stop retrying after this many kills (for example by the out-of-memory killer), so that an operator investigates. */
 const MOST_KILLS = 20
 const PAUSE_MS = 3000
 
 /**
- * The stages of a change by the program `runbook` itself. What a run has done stands in its journal and on the hosts, never in the database.
- * @param rulesFrom the branch or commit whose approvals.yml holds
+ * Implements the stages by running runbook as a child process. Progress is recorded in the run's journal and on the
+ * hosts, not in the database.
+ * @param rulesFrom the Git branch or commit from which approvals.yml is read
  */
 export function stagesIn(io: Io, rulesFrom: string): Stages {
   const folderOf = (id: string): string => folderFor('changes', id, io.cwd)
-  /** The plan and its signatures as `apply` reads them. */
-  const write = (id: string, plan: string, given: readonly Approval[]): string => {
+  /** Writes the plan and its signatures to the files that `runbook apply` reads. */
+  const write = (id: string, plan: string, received: readonly Approval[]): string => {
     const { digest } = readSavedPlan(plan)
     const path = join(folderOf(id), 'plan.json')
     writeFileSync(path, plan, { mode: 0o600 })
-    const approvals = given
-      .filter(one => one.digest === digest)
+    const approvals = received
+      .filter(approval => approval.digest === digest)
       .map(({ by, signature }) => ({ by, signature }))
     writeFileSync(
       approvalsPath(path),
@@ -41,17 +42,17 @@ export function stagesIn(io: Io, rulesFrom: string): Stages {
     return path
   }
   return {
-    async plan(id, wanted) {
+    async plan(id, request) {
       let file: string
       try {
-        file = fileOf(wanted.file, io.cwd)
+        file = fileOf(request.file, io.cwd)
       } catch (error) {
         return endOf(error)
       }
       const path = join(folderOf(id), 'planned.json')
       rmSync(path, { force: true })
       const ended = await runbook(
-        ['plan', file, ...flagsOf(wanted), '--detailed-exitcode', `--out=${path}`],
+        ['plan', file, ...flagsOf(request), '--detailed-exitcode', `--out=${path}`],
         io.cwd,
       )
       const { code } = ended
@@ -60,16 +61,16 @@ export function stagesIn(io: Io, rulesFrom: string): Stages {
       const plan = readFileSync(path, 'utf8')
       return { code, said, plan, digest: readSavedPlan(plan).digest }
     },
-    missing(id, wanted, plan, given) {
-      const path = write(id, plan, given)
-      return Promise.resolve(missingOf(wanted.file, path, plan, rulesFrom, io))
+    missing(id, request, plan, received) {
+      const path = write(id, plan, received)
+      return Promise.resolve(missingOf(request.file, path, plan, rulesFrom, io))
     },
-    async apply(id, wanted, plan, given) {
-      const path = write(id, plan, given)
+    async apply(id, request, plan, received) {
+      const path = write(id, plan, received)
       const ended = await carryOut(
         {
           runsDir: join(folderOf(id), 'runs'),
-          file: fileOf(wanted.file, io.cwd),
+          file: fileOf(request.file, io.cwd),
           digest: readSavedPlan(plan).digest,
           begin: ['apply', path, '--yes', `--approvals-from=${rulesFrom}`],
         },
@@ -80,7 +81,7 @@ export function stagesIn(io: Io, rulesFrom: string): Stages {
   }
 }
 
-/** A worker's folder for one workflow. Its id comes from the database, and must not lead elsewhere. */
+/** Creates the folder of one workflow. The id comes from the database, so it is sanitized against path traversal. */
 export function folderFor(kind: 'changes' | 'schedules', id: string, cwd: string): string {
   const folder = join(cwd, TEAM_DIR, kind, id.replaceAll(/[^\w-]/g, '-'))
   mkdirSync(folder, { recursive: true, mode: 0o700 })
@@ -102,21 +103,21 @@ function missingOf(file: string, path: string, plan: string, rulesFrom: string, 
   }
 }
 
-/** What a person did wrong ends a change; anything else is a fault of ours. */
+/** Converts a user error into a stage result. Any other error is a bug and is rethrown. */
 function endOf(error: unknown): End {
   if (!(error instanceof Quit)) throw error
   return { code: exits[error.exit], said: `${error.message}\n` }
 }
 
 /**
- * A playbook or drill as a word for `runbook`.
- * @throws Quit when it is not below the worker's folder: whoever can write to the database chooses among what is there, and nothing else
+ * Returns the file as a relative path argument. Rejects paths outside the worker's folder, because the path comes from
+ * the database and is untrusted.
  */
 export function fileOf(file: string, cwd: string): string {
   return `./${insideOf(file, cwd)}`
 }
 
-/** Its path below the folder. @throws Quit as above */
+/** Returns the path relative to `cwd`. @throws Quit if the path is outside `cwd` */
 export function insideOf(file: string, cwd: string): string {
   const inside = relative(cwd, resolve(cwd, file))
   if (inside.startsWith('..') || isAbsolute(inside))
@@ -132,21 +133,21 @@ function flagsOf({ prune, without, only }: Wanted): readonly string[] {
   ]
 }
 
-/** Something that changes hosts, begun at most once. */
+/** A runbook command that changes hosts and must be started at most once. */
 interface Work {
-  /** A folder for its runs alone: what is in there is what it has begun. */
+  /** A runs folder used only by this command, so any run found there belongs to the command. */
   readonly runsDir: string
-  /** The playbook, to ask its hosts. */
+  /** The playbook, needed to query the locks on its hosts. */
   readonly file: string
-  /** Of the plan, where one was saved: by it hosts know the run also where its folder is not. */
+  /** The digest of the saved plan. Identifies the run in host locks if the run's folder is on another machine. */
   readonly digest?: string
-  /** The words that begin it. */
+  /** The runbook arguments that start the command. */
   readonly begin: readonly string[]
 }
 
 /**
- * Begins the work, or goes on with it where a worker was killed that had begun it: by the run's folder, else by what the hosts say of who
- * holds them. Where `runbook` was killed, that is no end of the work.
+ * Starts the command, or resumes its run if an earlier worker already started it. Retries if the child process is
+ * killed or the hosts are locked.
  */
 export async function carryOut(work: Work, io: Pick<Io, 'cwd'>): Promise<Ended> {
   const dir = `--runs-dir=${work.runsDir}`
@@ -155,23 +156,23 @@ export async function carryOut(work: Work, io: Pick<Io, 'cwd'>): Promise<Ended> 
     const run = newestIn(work.runsDir)
     const host = run === undefined ? await holderOf(work, io.cwd) : undefined
     const isBegun = run !== undefined || host !== undefined
-    const words = wordsFor(work, run, host)
-    const ended = await runbook([...words, dir], io.cwd)
-    const isGivenUp = words[0] === 'abandon' && ended.code === exits.ok
+    const args = wordsFor(work, run, host)
+    const ended = await runbook([...args, dir], io.cwd)
+    const isAbandoned = args[0] === 'abandon' && ended.code === exits.ok
     const isWaiting =
       ended.code === exits.locked && performance.now() - startMs < (isBegun ? WAIT_OWN_MS : WAIT_MS)
     if (ended.isKilled) kills += 1
-    // The `runbook` of a worker that is gone was quicker: its run is the one to go on with.
+    // The child process of a dead worker started the run first, so resume that run.
     if (ended.code === exits.stale && !isBegun && newestIn(work.runsDir)?.isBegun === true) continue
-    if (isGivenUp || (ended.isKilled && kills < MOST_KILLS)) continue
-    // What is half done is no plan that could be made anew without a person.
+    if (isAbandoned || (ended.isKilled && kills < MOST_KILLS)) continue
+    // Report a stale plan as a failure once the run has started, because replanning half-done work needs an operator.
     if (!isWaiting) return isBegun && ended.code === exits.stale ? { ...ended, code: exits.failed } : ended
     await sleep(PAUSE_MS)
   }
 }
 
 function wordsFor(work: Work, run: Run | undefined, host: string | undefined): readonly string[] {
-  // Killed when it had taken its hosts: they are given back, and what was approved begins anew.
+  // A run that was killed before its first step may still lock hosts. Abandon that run, then start again.
   if (run !== undefined) return run.isBegun ? ['resume', run.id] : ['abandon', run.id, '--yes']
   return host === undefined ? work.begin : ['resume', `--from-host=${host}`, work.file]
 }
@@ -181,19 +182,19 @@ interface Run {
   readonly isBegun: boolean
 }
 
-/** The newest run in a folder. One without a journal never began, and may hold hosts all the same. */
+/** Returns the newest run in the folder. A run without a journal has not started but may still lock hosts. */
 function newestIn(runsDir: string): Run | undefined {
   if (!existsSync(runsDir)) return undefined
   for (const id of readdirSync(runsDir).sort().reverse()) {
     if (existsSync(join(runsDir, id, 'journal.jsonl'))) return { id, isBegun: true }
     if (existsSync(join(runsDir, id, 'run.json'))) return { id, isBegun: false }
-    // Killed while it was made: before any host was asked.
+    // The run was killed while its folder was being created, before contacting any host.
     rmSync(join(runsDir, id), { recursive: true, force: true })
   }
   return undefined
 }
 
-/** A host that is held, or was left, by a run of this very plan. */
+/** Returns a host whose lock belongs to an active or interrupted run of this plan. */
 async function holderOf({ digest, file }: Work, cwd: string): Promise<string | undefined> {
   if (digest === undefined) return undefined
   const { out } = await runbook(['lock', 'status', file, '--json'], cwd)
@@ -203,7 +204,7 @@ async function holderOf({ digest, file }: Work, cwd: string): Promise<string | u
       ({ state, holder }) => (state === 'held' || state === 'interrupted') && holder?.plan === digest,
     )?.host
   } catch {
-    // No host said anything: `apply` will say why.
+    // The lock status is unavailable. `runbook apply` will report the reason.
     return undefined
   }
 }

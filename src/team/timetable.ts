@@ -8,12 +8,12 @@ import { type Schedule, TEAM_FILE } from './settings.ts'
 
 type Tick = (at: Date, schedule: unknown) => Promise<Found>
 
-/** One time of a schedule. The time before has ended: each schedule has a queue of its own that lets one through. */
+/** Creates the workflow for one occurrence of a schedule. Sends a notification if the problems differ from the last run. */
 export function tickOf({ DBOS }: Dbos, command: readonly string[] | undefined, io: Io): Tick {
-  return async (_, given) => {
-    const schedule = given as Schedule
+  return async (_, context) => {
+    const schedule = context as Schedule
     const id = DBOS.workflowID ?? ''
-    const found = await DBOS.runStep(() => look(schedule, id, io), { name: names.look })
+    const result = await DBOS.runStep(() => look(schedule, id, io), { name: names.look })
     const [last] = await DBOS.listWorkflows({
       scheduleName: schedule.name,
       status: 'SUCCESS',
@@ -21,22 +21,22 @@ export function tickOf({ DBOS }: Dbos, command: readonly string[] | undefined, i
       limit: 1,
       loadOutput: true,
     })
-    if (!isNews(found, last?.output as Found | undefined)) return found
+    if (!isNews(result, last?.output as Found | undefined)) return result
     await DBOS.runStep(
       async () => {
-        const problem = command === undefined ? undefined : await tell(command, schedule, found, io)
+        const problem = command === undefined ? undefined : await tell(command, schedule, result, io)
         io.err(
-          `${schedule.name}: ${found.wrong.length === 0 ? 'all is well again' : found.wrong.join('; ')}\n`,
+          `${schedule.name}: ${result.wrong.length === 0 ? 'all is well again' : result.wrong.join('; ')}\n`,
         )
         if (problem !== undefined) io.err(`${schedule.name}: nobody was told: ${problem}\n`)
       },
       { name: names.tell },
     )
-    return found
+    return result
   }
 }
 
-/** Makes the engine's schedules those of the team's file. @throws Quit for a time that is none */
+/** Replaces the schedules in the database with those from team.yml. @throws Quit on an invalid cron expression */
 export async function applySchedules(
   { DBOS }: Dbos,
   tick: Tick,
@@ -49,7 +49,7 @@ export async function applySchedules(
       await DBOS.applySchedules([
         {
           scheduleName: schedule.name,
-          // Its result is for the next time.
+          // The cast is needed because the workflow returns a result, which the next occurrence reads.
           workflowFn: tick as unknown as ScheduledWorkflowFn,
           schedule: schedule.at,
           context: schedule,

@@ -13,18 +13,18 @@ import { readSettings } from './settings.ts'
 import { stagesIn } from './stages.ts'
 import { applySchedules, tickOf } from './timetable.ts'
 
-/** Of the stored form of what is going on: workers of another one leave it alone. */
+/** The version of the stored workflow format. Workers ignore workflows of other versions. */
 const FORM = '1'
-/** Workers may die as often as they like. */
+/** Effectively unlimited, so that a workflow survives any number of worker crashes. */
 const MANY = 1_000_000
 const MAKING = 0x72756e63
 
-/** Works on changes until it is told to stop. @returns the exit code */
+/** Processes changes and schedules until SIGINT or SIGTERM. */
 export async function work(url: string, rulesFrom: string, io: Io): Promise<number> {
   const sdk = loadDbos()
   const { DBOS } = sdk
-  const self = `${hostname()}-${process.pid}-${Date.now().toString(36)}`
-  const say = (text: string): void => {
+  const workerId = `${hostname()}-${process.pid}-${Date.now().toString(36)}`
+  const log = (text: string): void => {
     io.err(text)
   }
   DBOS.registerWorkflow(changeOf(sdk, stagesIn(io, rulesFrom)), {
@@ -40,24 +40,24 @@ export async function work(url: string, rulesFrom: string, io: Io): Promise<numb
     name: APPLICATION,
     systemDatabaseUrl: url,
     applicationVersion: FORM,
-    executorID: self,
-    logger: loggerTo(say),
+    executorID: workerId,
+    logger: loggerTo(log),
   })
   await launch(url, sdk)
   if (settings !== undefined) await applySchedules(sdk, tick, settings.schedules)
-  void watchWorkers(url, self, sdk, say)
+  void watchWorkers(url, workerId, sdk, log)
   if (settings?.metrics !== undefined) void writeMetrics(url, resolve(io.cwd, settings.metrics), io)
-  say(`worker ${self} is ready; Ctrl-C ends it\n`)
+  log(`worker ${workerId} is ready; Ctrl-C ends it\n`)
   await new Promise<void>(resolve => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, resolve)
   })
-  say('stopping; another worker goes on with what is not over\n')
+  log('stopping; another worker goes on with what is not over\n')
   await stopAll()
-  // Not by the engine's own end: it would call what was stopped failed.
+  // Exit without shutting DBOS down, because a shutdown would mark the interrupted workflows as failed.
   process.exit(exits.ok)
 }
 
-/** Makes the tables and starts the engine. One at a time: two that make the same tables get in each other's way. */
+/** Creates the tables and starts DBOS. A lock prevents two workers from creating the tables at the same time. */
 async function launch(url: string, { DBOS }: Dbos): Promise<void> {
   await makeDatabase(url)
   const connection = connectionTo(url)
@@ -65,7 +65,7 @@ async function launch(url: string, { DBOS }: Dbos): Promise<void> {
     throw awayFrom((error as Error).message)
   })
   try {
-    // Asked again and again: making an index waits for every query, also for one that waits for a lock.
+    // Poll instead of blocking on the lock, because creating an index waits for all queries, including blocked queries.
     while (!(await tryLock(connection))) await sleep(200)
     await DBOS.launch()
     await DBOS.registerQueue(names.changes, { partitionConcurrency: 1 })
@@ -89,16 +89,15 @@ async function makeDatabase(url: string): Promise<void> {
     const { rows } = await connection.query('SELECT 1 FROM pg_database WHERE datname = $1', [name])
     if (rows.length === 0) await connection.query(`CREATE DATABASE "${name.replaceAll('"', '""')}"`)
   } catch {
-    // It is there, another worker is making it, or we may not: opening it tells.
+    // The database may already exist, or permission may be missing. Connecting later reports any real problem.
   } finally {
     await connection.end()
   }
 }
 
-/** Only what somebody should know. */
-function loggerTo(say: (text: string) => void) {
-  const tell = (entry: unknown): void => {
-    say(`database: ${entry instanceof Error ? entry.message : String(entry)}\n`)
+function loggerTo(log: (text: string) => void) {
+  const logEntry = (entry: unknown): void => {
+    log(`database: ${entry instanceof Error ? entry.message : String(entry)}\n`)
   }
-  return { info: () => undefined, debug: () => undefined, warn: tell, error: tell }
+  return { info: () => undefined, debug: () => undefined, warn: logEntry, error: logEntry }
 }

@@ -6,71 +6,71 @@ import { pathLook } from '../plan/pathLook.ts'
 import { judgeAnswer } from '../plan/shellCheck.ts'
 import type { Exit } from '../plan/fact.ts'
 
-/** What a batch needs of the shell it is served by. */
+/** The operations of the simulated shell that a batch uses. */
 export interface BatchShell {
   readonly session: Session
   readonly tell: (...words: readonly [BatchWord | 'over', ...string[]]) => void
   readonly say: (text: string) => void
-  /** Runs a command under its name, or says what became of it. @throws Fenced */
+  /** Runs a command as a named job, or returns the result of the existing job. @throws Fenced */
   readonly run: (call: Extract<BatchCall, { call: 'effect' }>, fence: Fence | undefined) => Promise<Exit>
 }
 
-/** What `sh` does with the functions of hosts/agent/batch.sh, on a Session. One of these is one channel's. */
+/** Simulates the shell functions of hosts/agent/batch.sh. Each channel needs its own interpreter. */
 export function serveBatch(): (
   call: BatchCall,
   fence: Fence | undefined,
   stage: BatchShell,
 ) => Promise<void> {
-  let go: 'halt' | 'skip' | 'look' | 'act' = 'halt'
-  let need = false
+  let state: 'halt' | 'skip' | 'look' | 'act' = 'halt'
+  let needsEffects = false
   let hasBegun = false
 
   return async (call, fence, { session, tell, say, run }) => {
     switch (call.call) {
       case 'batch':
-        go = 'skip'
+        state = 'skip'
         return
       case 'step':
-        if (go === 'act') tell('done')
-        if (go !== 'halt') go = 'look'
-        need = false
+        if (state === 'act') tell('done')
+        if (state !== 'halt') state = 'look'
+        needsEffects = false
         hasBegun = false
         return
       case 'there':
       case 'see':
       case 'glance': {
         const { role } = call
-        if (go !== (role === 'after' ? 'act' : 'look')) return
+        if (state !== (role === 'after' ? 'act' : 'look')) return
         const asks = call.call === 'see' ? call.asks : 'there'
         const line = call.call === 'glance' ? call.line : { argv: pathLook(asks, call.path), env: {} }
-        const telling = call.call === 'there' ? THERE : call
+        const check = call.call === 'there' ? THERE : call
         const [exit] = await session.probe([line], { timeoutMs: CHECK_SECONDS * 1000 })
         if (exit === undefined) throw new Error('no answer')
-        const told = judgeAnswer(telling, exit)
-        if (told === 'holds') {
+        const verdict = judgeAnswer(check, exit)
+        if (verdict === 'holds') {
           if (role === 'needs') return
           tell('seen', String(exit.code))
           say(withEnd(exit.stdout.replace(/\n+$/, '')))
           const [note = ''] = exit.stderr.split('\n')
           if (note !== '') tell('noted')
           say(withEnd(note))
-        } else if (role === 'goal' && told === 'lacks') need = true
+        } else if (role === 'goal' && verdict === 'lacks') needsEffects = true
         else {
-          go = 'halt'
+          state = 'halt'
           tell('halt', role === 'after' ? 'goal' : 'look')
         }
         return
       }
       case 'act':
-        if (go !== 'look') return
-        go = need || call.always === true ? 'act' : 'skip'
-        if (go === 'skip') tell('already')
+        if (state !== 'look') return
+        state = needsEffects || call.always === true ? 'act' : 'skip'
+        if (state === 'skip') tell('already')
         return
       case 'effect':
       case 'put': {
-        if (go !== 'act') return
+        if (state !== 'act') return
         if (!hasBegun && fence !== undefined && !(await isHeld(session, fence))) {
-          go = 'halt'
+          state = 'halt'
           tell('fenced')
           return
         }
@@ -80,11 +80,11 @@ export function serveBatch(): (
           call.call === 'effect' ? run(call, fence) : session.write(call.path, call.bytes, call.mode, fence),
         )
         if (exit === FENCED_CODE) {
-          go = 'halt'
+          state = 'halt'
           tell('fenced')
           return
         }
-        if (exit.code !== 0 || exit.timedOut) go = 'halt'
+        if (exit.code !== 0 || exit.timedOut) state = 'halt'
         if (exit.stdout !== '') tell('out')
         say(exit.stdout)
         if (exit.stderr !== '') tell('err')
@@ -94,8 +94,8 @@ export function serveBatch(): (
         return
       }
       case 'over':
-        if (go === 'act') tell('done')
-        go = 'halt'
+        if (state === 'act') tell('done')
+        state = 'halt'
         tell('over')
     }
   }
@@ -104,13 +104,13 @@ export function serveBatch(): (
 const THERE = { holds: '0|there|*', known: ['[!0]||*No such file or directory*', ''] } as const
 
 async function isHeld(session: Session, { epoch, nonce }: Fence): Promise<boolean> {
-  const seen = await session.lease?.({ verb: 'look' })
-  return seen?.epoch === epoch && seen.nonce === nonce && seen.ended === undefined
+  const lease = await session.lease?.({ verb: 'look' })
+  return lease?.epoch === epoch && lease.nonce === nonce && lease.ended === undefined
 }
 
-async function fencedOr(act: () => Promise<Exit>): Promise<Exit | typeof FENCED_CODE> {
+async function fencedOr(action: () => Promise<Exit>): Promise<Exit | typeof FENCED_CODE> {
   try {
-    return await act()
+    return await action()
   } catch (error) {
     if (error instanceof Fenced) return FENCED_CODE
     throw error

@@ -1,16 +1,16 @@
-/** Virtual time: sleeping costs nothing, and the order of wake-ups is always the same. */
+/** A simulated clock on which sleeping takes no real time and timers fire in a deterministic order. */
 export interface VirtualClock {
   now(): number
   sleep(ms: number): Promise<void>
 }
 
-/** Time that leaps to the next wake-up as soon as nothing else is left to do. `sleepers` are those who wait for theirs. */
+/** Creates a clock that jumps to the next timer whenever the program is idle. `sleepers` counts the pending timers. */
 export function virtualClock(startMs: number): VirtualClock & { readonly sleepers: () => number } {
   let nowMs = startMs
   let count = 0
   let scheduled = false
   const sleepers: { readonly atMs: number; readonly order: number; readonly wake: () => void }[] = []
-  const leap = (): void => {
+  const wakeNext = (): void => {
     scheduled = false
     sleepers.sort((a, b) => a.atMs - b.atMs || a.order - b.order)
     const next = sleepers.shift()
@@ -22,26 +22,26 @@ export function virtualClock(startMs: number): VirtualClock & { readonly sleeper
   const schedule = (): void => {
     if (scheduled || sleepers.length === 0) return
     scheduled = true
-    // After every promise that can go on has gone on.
-    setImmediate(leap)
+    // setImmediate runs after all pending promise callbacks, so time advances only when the program is idle.
+    setImmediate(wakeNext)
   }
   return {
     now: () => nowMs,
     sleepers: () => sleepers.length,
     sleep: ms =>
       new Promise(resolve => {
-        // Whole, as all moments of an estate: rests.ts reads them.
+        // Round to whole milliseconds, because state hashing recognizes only integer timestamps.
         sleepers.push({ atMs: nowMs + Math.round(ms), order: count++, wake: resolve })
         schedule()
       }),
   }
 }
 
-/** Real time sped up, for a demonstration that one can watch: `factor` virtual seconds go by in a real one. */
+/** Creates a clock that runs `factor` times faster than real time, for the demo. */
 export function scaledClock(startMs: number, factor: number): VirtualClock {
-  const bornMs = performance.now()
+  const realStartMs = performance.now()
   return {
-    now: () => Math.round(startMs + (performance.now() - bornMs) * factor),
+    now: () => Math.round(startMs + (performance.now() - realStartMs) * factor),
     sleep: ms => new Promise(resolve => setTimeout(resolve, ms / factor)),
   }
 }

@@ -16,22 +16,21 @@ import { actOnKept, actOnLease, isOurs, leaseOf, noLease } from './lease.ts'
 import type { Estate, EstateHost, Model, MutableJson, Pending } from './estate.ts'
 
 export interface TwinOptions {
-  /** Called with every command that reaches a host, for tests that look at what was sent. */
+  /** Called with every command that reaches a simulated host, for tests. */
   readonly heard?: (host: HostName, line: Line, how: 'probe' | 'exec') => void
-  /** Compares the estate around every probe and throws when one changed it. Costs time. */
+  /** If true, throws when a probe changes the simulated state. This check is slow. */
   readonly guardProbes?: boolean
-  /** Hosts lose their memory of finished jobs, as after a wiped disk. */
+  /** If true, hosts forget finished jobs, as if their disk had been wiped. */
   readonly forgetJobs?: boolean
-  /** A host's own clock that leases are judged by: seconds since its boot. Default: the virtual time. */
+  /** Returns a host's uptime, which determines the age of leases. Defaults to the virtual time. */
   readonly uptimeSeconds?: (host: HostName) => number
 }
 
 const NOT_MODELLED = 127
-/** What it had begun stays half done. */
 const STOPPED: Exit = { code: TIMED_OUT, stdout: '', stderr: 'stopped at its time limit', timedOut: true }
 const lost = (detail: string): Exit => ({ code: undefined, stdout: '', stderr: detail })
 
-/** Sessions to a pretend estate. Hosts remember jobs by name, as real ones do, also when the controller is gone. */
+/** Opens sessions to simulated hosts. Like real hosts, these remember jobs by name across controller restarts. */
 export function connectTwin(
   estate: Estate,
   models: readonly Model[],
@@ -77,7 +76,7 @@ export function connectTwin(
   }
 
   const uptimeSeconds = options.uptimeSeconds ?? (() => Math.floor(clock.now() / 1000))
-  const attempt = async <T>(act: () => T): Promise<T> => {
+  const runAsync = async <T>(act: () => T): Promise<T> => {
     await Promise.resolve()
     return act()
   }
@@ -101,11 +100,11 @@ export function connectTwin(
     const { name } = target
     const session: Session = {
       async probe(lines, { timeoutMs, onLease }) {
-        const seen = lease({ verb: 'look' })
-        onLease?.(seen)
+        const status = lease({ verb: 'look' })
+        onLease?.(status)
         const exits: Exit[] = []
         let before = options.guardProbes ? snapshot() : ''
-        // Whatever happens while one is waited for is no doing of these.
+        // The probes since the last snapshot. Changes made while a slow probe is awaited are not blamed on probes.
         let asked: Line[] = []
         const guard = (): void => {
           if (options.guardProbes && snapshot() !== before)
@@ -133,7 +132,7 @@ export function connectTwin(
       async write(path, content, mode, fence) {
         const host = hostOf(name)
         await Promise.resolve()
-        insist(host, fence)
+        assertLeaseCurrent(host, fence)
         host.files[path] = { content: new TextDecoder().decode(content), mode }
         return { code: 0, stdout: '', stderr: '' }
       },
@@ -150,16 +149,16 @@ export function connectTwin(
         const parts: Uint8Array[] = []
         if (bytes instanceof Uint8Array) parts.push(bytes)
         else for await (const part of bytes.read()) parts.push(part)
-        insist(host, fence)
+        assertLeaseCurrent(host, fence)
         const before = from === 0 ? '' : (host.files[path]?.content ?? '').slice(0, from * BLOCK_BYTES)
         host.files[path] = { content: before + new TextDecoder().decode(Buffer.concat(parts)), mode }
         return { code: 0, stdout: '', stderr: '' }
       },
       batch: batch => stepByStep(session, batch),
-      lease: act => attempt(() => lease(act)),
-      keep: act => attempt(() => actOnKept(leaseOf(hostOf(name)), act)),
+      lease: act => runAsync(() => lease(act)),
+      keep: act => runAsync(() => actOnKept(leaseOf(hostOf(name)), act)),
       audit: lines =>
-        attempt(() => {
+        runAsync(() => {
           const { audit } = leaseOf(hostOf(name))
           return audit
             .slice(-lines)
@@ -171,12 +170,12 @@ export function connectTwin(
 
     function lease(act: LeaseAct): LeaseSeen {
       const host = hostOf(name)
-      // Who only looks leaves nothing behind.
+      // Reading the lease must not create lease state on the host.
       const custody = act.verb === 'look' ? (host.custody ?? noLease()) : leaseOf(host)
       return actOnLease(custody, act, uptimeSeconds(name))
     }
 
-    function insist(host: EstateHost, fence: Fence | undefined): void {
+    function assertLeaseCurrent(host: EstateHost, fence: Fence | undefined): void {
       if (fence !== undefined && !isOurs(host, fence)) throw new Fenced(name)
     }
 
@@ -192,10 +191,10 @@ export function connectTwin(
       else if (known) ended = running.get(key) ?? Promise.resolve(lost('the job is gone and left no exit'))
       else if (attachOnly) return lost('the host knows no such job')
       else {
-        insist(host, fence)
+        assertLeaseCurrent(host, fence)
         options.heard?.(name, line, 'exec')
         host.jobs[job] = {}
-        // The host goes on with it whatever becomes of whoever asked.
+        // The job keeps running on the host even if the controller dies.
         ended = Promise.resolve(run(line, name, timeoutMs)).then(exit => {
           if (options.forgetJobs)
             host.jobs = Object.fromEntries(Object.entries(host.jobs).filter(([name]) => name !== job))

@@ -3,30 +3,31 @@ import type { Plan, StepId } from '../plan/step.ts'
 import type { Estate } from './estate.ts'
 import type { Performance } from './play.ts'
 
-/** What came of a run that was spoilt, and resumed. */
+/** The outcome of a simulated run with an injected fault, after resuming. */
 export type End =
   | { readonly came: 'through' }
-  /** Done, and the hosts are not what the undisturbed run makes of them. */
+  /** The run finished, but the hosts ended up in a different state than after a fault-free run. */
   | { readonly came: 'elsewhere'; readonly where: string }
-  /** To where a person must look, as the step says. */
+  /** The run stopped at a step that, by design, asks the operator when its outcome is unknown. */
   | { readonly came: 'to doubt' }
-  /** Neither done nor in doubt where a step says so. */
+  /** The run got stuck and resuming did not help. */
   | { readonly came: 'nowhere'; readonly step: StepId; readonly why: string }
 
-/** @param final what the undisturbed run leaves, as `normal` has it */
-export function judge(plan: Plan, final: string, end: Performance): End {
+/** @param expected the normalized state of the hosts after a fault-free run */
+export function judge(plan: Plan, expected: string, end: Performance): End {
   if (end.run.outcome === 'done') {
-    const seen = normal(end.estate)
-    return seen === final ? { came: 'through' } : { came: 'elsewhere', where: difference(final, seen) }
+    const actual = normal(end.estate)
+    return actual === expected
+      ? { came: 'through' }
+      : { came: 'elsewhere', where: difference(expected, actual) }
   }
   const { step, why } = endOf(end)
-  const asks = plan.steps.find(({ id }) => id === step)?.inDoubt === 'ask'
-  return asks && end.run.steps.get(step)?.state === 'in-doubt'
+  const asksWhenInDoubt = plan.steps.find(({ id }) => id === step)?.inDoubt === 'ask'
+  return asksWhenInDoubt && end.run.steps.get(step)?.state === 'in-doubt'
     ? { came: 'to doubt' }
     : { came: 'nowhere', step, why }
 }
 
-/** Where a run that is not done came to a stop. */
 export function endOf({ run, events }: Performance): { readonly step: StepId; readonly why: string } {
   for (const [step, { failure }] of run.steps) if (failure) return { step, why: canonical(failure) }
   const last = events.at(-1)
@@ -36,7 +37,7 @@ export function endOf({ run, events }: Performance): { readonly step: StepId; re
   return { step: '', why: `the run ended ${run.outcome ?? 'nowhere'} and says nothing about it` }
 }
 
-/** An estate without what may differ between two runs that are equal: time, and the names of jobs. Times end in `Ms`. */
+/** Serializes the simulated state for comparison, without timestamps and job records. */
 export function normal(estate: Estate): string {
   const hosts = Object.fromEntries(
     Object.entries(estate.hosts).map(([name, host]) => [name, { ...host, jobs: {} }]),
@@ -54,7 +55,6 @@ function timeless(value: unknown): unknown {
   )
 }
 
-/** Where two texts part, with what stands around it. */
 function difference(a: string, b: string): string {
   let at = 0
   while (at < a.length && a[at] === b[at]) at += 1

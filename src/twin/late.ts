@@ -2,7 +2,7 @@ import { type Connect, type Session, TIMED_OUT } from '../hosts/session.ts'
 import type { Exit } from '../plan/fact.ts'
 import type { Calls } from './faults.ts'
 
-/** The nth call takes longer than it may. The host answers, and says so. */
+/** A fault that makes the remote call with index `at` time out. */
 export interface Late {
   readonly at: number
   readonly kind: 'timed-out'
@@ -12,15 +12,14 @@ const stopped: Exit = { code: TIMED_OUT, stdout: '', stderr: 'stopped at its tim
 const unanswered: Exit = { code: undefined, stdout: '', stderr: 'the question was not answered in time' }
 
 /**
- * Has the nth call run into its time limit. A command that takes time is stopped half-way, as its model says; one that is done at once was
- * slow only in the telling, so its effect stays and yet it counts as stopped. A question is left unanswered. A file is put in place or
- * not, so there a time limit is a lost answer, which is another fault: it is not touched.
+ * Wraps `connect` so that the selected call times out. A slow command is stopped halfway. An instant command takes
+ * effect but is still reported as timed out. File transfers are counted but never time out.
  */
-export function withLate(connect: Connect, calls: Calls, late: Late): Connect {
-  const isDue = (): boolean => calls.count++ === late.at
+export function withLate(connect: Connect, calls: Calls, fault: Late): Connect {
+  const isDue = (): boolean => calls.count++ === fault.at
   return async host => {
     const session = await connect(host)
-    const spoilt: Session = {
+    const wrapped: Session = {
       async probe(lines, options) {
         calls.probes.add(calls.count)
         return isDue() ? lines.map(() => unanswered) : session.probe(lines, options)
@@ -49,6 +48,6 @@ export function withLate(connect: Connect, calls: Calls, late: Late): Connect {
       }),
       close: () => session.close(),
     }
-    return spoilt
+    return wrapped
   }
 }

@@ -1,7 +1,7 @@
 import type { Event } from '../run/event.ts'
 import type { Redact } from '../run/redact.ts'
 
-/** A redact that also remembers what it was told to hide, so that a rehearsal can look for it with other eyes. */
+/** Wraps a redactor to record every secret added, so that leaks can be searched for independently. */
 export function remembering(redact: Redact): {
   readonly redact: Redact
   readonly secrets: ReadonlySet<string>
@@ -14,22 +14,21 @@ export function remembering(redact: Redact): {
   return { redact: { ...redact, add }, secrets }
 }
 
-/** Secrets of fewer characters would be found by chance. */
+/** Shorter secrets would match unrelated text by chance. */
 const SHORTEST = 6
 
-/** A form that a secret may take, and how JSON says it. */
 interface Form {
   readonly plain: string
   readonly inJson: string
 }
 
-/** A rehearsal looks for the same few secrets after each of thousands of cases. */
+/** Cached because a rehearsal searches for the same secrets in thousands of cases. */
 const formsOf = new Map<string, readonly Form[]>()
 
 function forms(secret: string): readonly Form[] {
-  const known = formsOf.get(secret)
-  if (known) return known
-  const made = secret
+  const cached = formsOf.get(secret)
+  if (cached) return cached
+  const encodings = secret
     .split('\n')
     .map(part => part.trim())
     .filter(part => part.length >= SHORTEST && !part.startsWith('-----'))
@@ -39,11 +38,11 @@ function forms(secret: string): readonly Form[] {
       Buffer.from(part).toString('base64').replace(/=+$/, ''),
     ])
     .map(plain => ({ plain, inJson: JSON.stringify(plain).slice(1, -1) }))
-  formsOf.set(secret, made)
-  return made
+  formsOf.set(secret, encodings)
+  return encodings
 }
 
-/** Where one of the secrets stands, plain, escaped, or in base64 by itself: in which event or argument list. */
+/** Lists the events and command lines that contain a secret in plain, URL-encoded or base64 form. */
 export function leaks(
   secrets: Iterable<string>,
   events: readonly Event[],
@@ -51,9 +50,9 @@ export function leaks(
 ): readonly string[] {
   const distinct = new Map([...secrets].flatMap(forms).map(form => [form.plain, form]))
   if (distinct.size === 0) return []
-  const [said, lines] = [JSON.stringify(events), argv.join('\n')]
+  const [eventsJson, lines] = [JSON.stringify(events), argv.join('\n')]
   return [...distinct.values()].flatMap(({ plain, inJson }) => [
-    ...(said.includes(inJson)
+    ...(eventsJson.includes(inJson)
       ? events
           .filter(event => JSON.stringify(event).includes(inJson))
           .map(event => `${event.kind} ${'step' in event ? event.step : ''}`)

@@ -18,58 +18,56 @@ import { type Late, withLate } from './late.ts'
 import { leaks, remembering } from './leaks.ts'
 import type { Moment, Rest } from './rests.ts'
 
-/** What a rehearsal needs beside the plan. */
 export interface Stage {
   readonly estate: Estate
   readonly models: readonly Model[]
   readonly facts: ReadonlyMap<string, Fact>
   readonly secret: (reference: string) => string
   readonly file: (file: string, sha256: Digest) => string
-  /** How many steps may run at once. */
+  /** Maximum number of steps that run concurrently. */
   readonly width: number
   readonly twin?: TwinOptions
-  /** Who answers the plan's questions. Absent: nobody is there. */
+  /** Answers the plan's interactive questions. If absent, every question fails. */
   readonly ask?: World['ask']
 }
 
-/** One run on a clone of the stage's estate. */
+/** The result of running a plan on a copy of the simulated hosts. */
 export interface Performance {
   readonly estate: Estate
   readonly events: readonly Event[]
   readonly run: Run
   readonly calls: Calls
-  /** Every argument list that reached a host, each once. */
+  /** The command lines that reached a host. */
   readonly argv: readonly string[]
-  /** Every secret that was bound or answered. */
+  /** All secret values that the run used. */
   readonly secrets: ReadonlySet<string>
-  /** Where one of them was seen that nobody may see. */
+  /** The events and command lines in which a secret appeared unmasked. */
   readonly leaks: readonly string[]
 }
 
-/** Where a performance begins, and who looks at its rests. */
 export interface Course {
-  /** Absent: at the beginning. */
+  /** The checkpoint to start from. If absent, the run starts from the beginning. */
   readonly from?: Rest
-  /** Called at every rest (rests.ts), and before each resume that finds the hosts at rest. True: what follows is known, and is not played. */
+  /** Called whenever the run and all hosts are idle. Returning true stops the run because its outcome is already known. */
   readonly atRest: (moment: Moment, at: Position) => boolean
 }
 
 export interface Position {
   readonly calls: number
-  /** Nothing is spoilt any more. */
+  /** True if all faults have already been injected. */
   readonly isFree: boolean
-  /** 0: the run; 1: its first resume. */
+  /** 0 for the initial run, 1 for the first resume, and so on. */
   readonly part: number
 }
 
-/** Thrown where a run need not go on. */
+/** Thrown to stop a simulated run whose outcome is already known. */
 class Known extends Error {}
 
 const RUN = 'rehearsal'
 
 /**
- * One run, and its resume when it did not end well.
- * @param faults the first spoils the run, the next its resume, and so on; the last resume is not spoilt
+ * Runs a plan on simulated hosts, and resumes the run after each failure.
+ * @param faults the first fault hits the initial run, the second hits the first resume, and so on
  */
 export async function play(
   plan: Plan,
@@ -80,15 +78,15 @@ export async function play(
   return playOn(plan, stage, twin, faults)
 }
 
-/** The same on a course, and in which part it ended. `events` and `argv` are those since the course's beginning. */
+/** Like `simulateRun`, but can start and stop at checkpoints. `events` and `argv` cover only the simulated portion. */
 export async function playOn(
   plan: Plan,
   stage: Stage,
   twin: TwinOptions,
   faults: readonly (Fault | Late)[],
-  course?: Course,
+  checkpoints?: Course,
 ): Promise<Performance & Pick<Position, 'part'>> {
-  const from = course?.from
+  const from = checkpoints?.from
   const estate = from ? (JSON.parse(from.estate) as Estate) : structuredClone(stage.estate)
   const clock = virtualClock(from?.nowMs ?? estate.clockMs)
   const heard = new Set<Line>()
@@ -119,23 +117,23 @@ export async function playOn(
   const events: Event[] = []
   const refs = from?.asked ?? asked(plan)
   let run: Run | undefined
-  const perform = async (calls: Calls, part: number): Promise<Run> => {
-    const spoilt = faults[part]
-    const spoil =
-      spoilt?.kind === 'timed-out' ? withLate(connect, calls, spoilt) : withFault(connect, calls, spoilt)
-    const look = (known: Pick<Moment, 'run' | 'knowledge'>): void => {
-      if (course === undefined || clock.sleepers() > 0) return
-      const isFree = part >= faults.length - 1 && (spoilt === undefined || calls.count > spoilt.at)
+  const executePart = async (calls: Calls, part: number): Promise<Run> => {
+    const fault = faults[part]
+    const faultyConnect =
+      fault?.kind === 'timed-out' ? withLate(connect, calls, fault) : withFault(connect, calls, fault)
+    const reportCheckpoint = (known: Pick<Moment, 'run' | 'knowledge'>): void => {
+      if (checkpoints === undefined || clock.sleepers() > 0) return
+      const isFree = part >= faults.length - 1 && (fault === undefined || calls.count > fault.at)
       const at = { calls: calls.count, isFree, part }
-      if (!course.atRest({ estate, nowMs: clock.now(), secrets, ...known }, at)) return
+      if (!checkpoints.atRest({ estate, nowMs: clock.now(), secrets, ...known }, at)) return
       run = known.run
       throw new Known()
     }
-    // While a host is at work a moment's wait would be over only when its work is: no time passes otherwise.
-    if (course !== undefined && part > 0 && clock.sleepers() === 0) {
-      // What the controller had sent when it ended still arrives.
+    // Take a checkpoint before resuming, but only if no host is still running a command.
+    if (checkpoints !== undefined && part > 0 && clock.sleepers() === 0) {
+      // Let the calls that the controller sent before it died reach the hosts.
       await new Promise(resolve => setImmediate(resolve))
-      look({ run: readBack(plan, events, from?.run) })
+      reportCheckpoint({ run: readBack(plan, events, from?.run) })
     }
     const observed =
       part === 0 && from
@@ -143,7 +141,7 @@ export async function playOn(
         : { refs, ...(await observe(refs, world, openSessions(plan.hosts, connect))) }
     return execute(
       plan,
-      { ...world, connect: spoil },
+      { ...world, connect: faultyConnect },
       {
         runId: RUN,
         ...(from && { before: from.run }),
@@ -155,9 +153,9 @@ export async function playOn(
           if (calls.dead) throw new Killed()
           events.push(event)
         },
-        ...(course && {
+        ...(checkpoints && {
           atRest: (run, cache) => {
-            look({ run, knowledge: cache })
+            reportCheckpoint({ run, knowledge: cache })
           },
         }),
       },
@@ -170,12 +168,12 @@ export async function playOn(
     run = undefined
     let isKnown = false
     try {
-      run = await perform(part === 0 ? calls : uncounted(), part)
+      run = await executePart(part === 0 ? calls : uncounted(), part)
     } catch (error) {
       isKnown = error instanceof Known
       if (!isKnown && !(error instanceof Killed)) throw error
     }
-    // One fold for live runs and journals: reading the events back must give the same run.
+    // Replaying the journal must produce the same step states as the live run.
     if (run && stepsOf(run) !== stepsOf(readBack(plan, events, from?.run)))
       throw new Error('the journal read back is another run')
     if (isKnown || run?.outcome === 'done' || part === faults.length) break

@@ -4,9 +4,8 @@ import type { Line } from '../hosts/session.ts'
 import { type Call, unescapeBytes } from '../hosts/protocol/calls.ts'
 
 /**
- * Reads messages as `encode` writes them, without a shell. Returns the calls that each further piece of text completes.
- * Job names come out as they went in.
- * @throws SyntaxError for anything `encode` does not write
+ * Creates a streaming parser for the output of `encodeCall`. Each chunk of text returns the calls that it completes.
+ * @throws SyntaxError on any other input
  */
 export function callReader(): (text: string) => Call[] {
   let rest = ''
@@ -22,7 +21,7 @@ export function callReader(): (text: string) => Call[] {
   }
 }
 
-/** Where the newline is that ends the line: newlines in quotes belong to their word. */
+/** Returns the index of the first newline outside quotes, or undefined if the line is incomplete. */
 function lineEnd(text: string): number | undefined {
   let from = 0
   for (;;) {
@@ -40,7 +39,6 @@ function lineEnd(text: string): number | undefined {
   }
 }
 
-/** The words of one line. @throws SyntaxError */
 export function parseWords(line: string): string[] {
   const words: string[] = []
   let at = 0
@@ -157,7 +155,7 @@ function parseCall(text: string): Call {
     case 'rb_read':
       return { call: 'read', id: number(0), path: word(1), from: number(2), blocks: number(3) }
     case 'rb_take':
-      // What follows the line, as many bytes as it says, is not text: the reader of the channel puts it here.
+      // The raw bytes follow on the channel, so this buffer is only a placeholder of the right length.
       return {
         call: 'take',
         id: number(0),
@@ -183,16 +181,16 @@ function roleOf(word: string): Role {
 }
 
 function leaseAct([verb, epoch = '', nonce = '', record = '', audit = '']: readonly string[]): LeaseAct {
-  const said = { record: text(record), audit: text(audit) }
+  const records = { record: text(record), audit: text(audit) }
   switch (verb) {
     case 'look':
       return { verb }
     case 'take':
-      return { verb, over: Number(epoch), nonce, ...said }
+      return { verb, over: Number(epoch), nonce, ...records }
     case 'beat':
       return { verb, epoch: Number(epoch) }
     case 'end':
-      return { verb, epoch: Number(epoch), ...said }
+      return { verb, epoch: Number(epoch), ...records }
     default:
       throw new SyntaxError(`unknown act on a lease: ${verb ?? ''}`)
   }

@@ -18,32 +18,31 @@ import { createTrials } from './trials.ts'
 
 export interface Rehearsal {
   readonly calls: number
-  /** Faults injected, one a case. */
+  /** Number of fault cases, each with one injected fault. */
   readonly cases: number
-  /** How many of them had to be played: the others cannot be told from one that was (see `sameAs`). */
+  /** Number of cases actually simulated. The remaining cases are equivalent to a simulated case. */
   readonly played: number
-  /** Cases that ended with no way on: neither whole after a resume, nor in doubt where a step says so. */
+  /** Cases in which resuming neither finished the run nor stopped at a step that asks the operator. */
   readonly stuck: readonly { readonly fault: Fault; readonly step: StepId; readonly why: string }[]
-  /** Cases that ended somewhere else than the undisturbed run. */
+  /** Cases that left the hosts in a different state than the fault-free run. */
   readonly diverged: readonly { readonly fault: Fault; readonly where: string }[]
-  /** Cases that ended in doubt where the step says that a person must look. */
+  /** Number of cases that stopped, by design, to ask the operator about an unknown outcome. */
   readonly inDoubt: number
-  /** Goals that `preview` promised and the undisturbed run did not show. */
+  /** Step goals that were not met after the fault-free run. */
   readonly unfaithful: readonly string[]
-  /** Commands that ran and were not planned, or were planned and did not run. */
+  /** Steps whose executed commands differ from the planned commands. */
   readonly unplanned: readonly string[]
-  /** Secrets in events, argument lists or the plan. */
+  /** The events, command lines or plan in which a secret appeared unmasked. */
   readonly leaks: readonly string[]
 }
 
-/** Runs the plan once undisturbed, then once for every call and every kind of fault, each followed by a resume without fault. */
+/** Runs the plan once without faults, then once per remote call and fault kind, resuming after each fault. */
 export async function rehearse(
   plan: Plan,
   stage: Stage,
-  /** @param calls of the undisturbed run */
-  wanted: (fault: Fault, calls: number) => boolean = () => true,
-  /** Called with each case, before it is played. */
-  through?: () => void,
+  /** Selects the faults to inject. `calls` is the number of calls in the fault-free run. */
+  shouldPlay: (fault: Fault, calls: number) => boolean = () => true,
+  onCase?: () => void,
 ): Promise<Rehearsal> {
   const { whole, play } = await createTrials(plan, stage, { guardProbes: true })
   const stuck: { fault: Fault; step: StepId; why: string }[] = []
@@ -53,13 +52,13 @@ export async function rehearse(
   let cases = 0
   let played = 0
   let inDoubt = 0
-  const isWanted = (fault: Fault): boolean => wanted(fault, whole.calls.count)
+  const isWanted = (fault: Fault): boolean => shouldPlay(fault, whole.calls.count)
   for (let at = 0; at < whole.calls.count; at++) {
     for (const kind of faultKinds) {
       const fault = { at, kind }
       if (!isWanted(fault)) continue
       cases += 1
-      through?.()
+      onCase?.()
       if (sameAs(fault, whole.calls) !== fault && isWanted(sameAs(fault, whole.calls))) continue
       played += 1
       const { end, leaks } = await play([fault])
@@ -81,7 +80,7 @@ async function faithful(
   const { facts: before } = await look(plan, stage, stage.estate)
   const { facts: after } = await look(plan, stage, whole.estate)
   const promised = new Map<string, Check>()
-  // What was only for other steps is over with them.
+  // Skip temporary goals, which no longer apply once the steps they support are done.
   const lasting = plan.steps.filter(({ onlyFor }) => !onlyFor?.every(check => holds(check, after)))
   for (const step of lasting)
     for (const check of step.goal) promised.set(`${factKey(check)} ${canonical(check.is)}`, check)
@@ -91,7 +90,7 @@ async function faithful(
     const ran = whole.events.flatMap(event =>
       event.kind === 'op-started' && event.step === id ? [event.shown] : [],
     )
-    // What could not be told beforehand may run or not, but nothing else in its place.
+    // A step with an uncertain forecast may be skipped, but if the step runs, its commands must match the plan.
     const runs = will.get(id) === 'run' || (will.get(id) === 'depend' && ran.length > 0)
     const planned = runs ? run.filter(op => !('await' in op || 'ask' in op)).map(showOp) : []
     if (canonical(ran) === canonical(planned)) return []

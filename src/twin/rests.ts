@@ -7,36 +7,35 @@ import type { FactCache } from '../run/factCache.ts'
 import { type Estate, SETTLED_MS } from './estate.ts'
 
 /**
- * A rehearsal plays one plan thousands of times, and most of each time is what was played before. Where nothing is under way, neither in the
- * run nor on its hosts, what follows depends on plain data alone. So a case begins at the last such rest before its fault, and ends at
- * the first after it from which a run has gone on before: what became of that one becomes of this one.
+ * Checkpoints speed up rehearsals, which run one plan thousands of times. While the run and all hosts are idle, the
+ * rest of the run depends only on plain data. A fault case therefore starts at the last checkpoint before its fault,
+ * and stops at the first state whose outcome is already known.
  */
 
-/** A moment at which nothing is under way. */
+/** The state of a simulation while no step or remote command is running. */
 export interface Moment {
   readonly estate: Estate
   readonly nowMs: number
   readonly run: Run
-  /** Absent before a run has asked its hosts. */
+  /** The cached facts about the hosts. Absent until the run has gathered facts. */
   readonly knowledge?: FactCache
   readonly secrets: ReadonlySet<string>
 }
 
-/** A moment that can be gone on from, any number of times. */
+/** A snapshot from which a simulation can be continued any number of times. */
 export interface Rest {
-  /** How many calls there were before it. */
+  /** Number of remote calls made before this checkpoint. */
   readonly calls: number
   readonly nowMs: number
-  /** As JSON. */
+  /** The state of the simulated hosts, serialized as JSON. */
   readonly estate: string
   readonly run: Run
   readonly observed: { readonly facts: Facts; readonly refs: readonly FactRef[] }
-  /** All that the plan asks. */
+  /** All facts that the plan needs. */
   readonly asked: readonly FactRef[]
   readonly secrets: readonly string[]
 }
 
-/** Keeps a moment of a run that knows its hosts. */
 export function restAt(
   { estate, nowMs, run, knowledge: cache, secrets }: Moment & { readonly knowledge: FactCache },
   calls: number,
@@ -55,8 +54,8 @@ export function restAt(
 }
 
 /**
- * A digest that is equal for two moments from which the same plan goes on in the same way: all that the rest of a run can depend on, and
- * times as that run sees them. Moments that it calls different may be equal all the same, which costs time and nothing else.
+ * Hashes everything that the rest of a run depends on. Equal hashes imply the same outcome. Equivalent states may hash
+ * differently, which only costs time.
  */
 export function likeness(plan: Plan, moment: Moment): string {
   const { estate, nowMs, knowledge: cache, secrets } = moment
@@ -78,25 +77,24 @@ export function likeness(plan: Plan, moment: Moment): string {
     .digest('base64')
 }
 
-/** As a resume finds it. */
 function begunAgain(run: Run): Run {
   const { id, plan } = run
   return fold(run, { kind: 'run-started', at: '', run: id, plan, name: '', steps: 0, resumed: true })
 }
 
-/** What is believed matters where a step may be over without a question, and where groups are counted (run/schedule.ts, run/runStep.ts). */
+/** Serializes the cached facts that affect scheduling: which goals are known to be met, and the state of quorum members. */
 function weight(plan: Plan, run: Run, cache: FactCache): string {
-  const believed = cache.latest()
-  const known = plan.steps
+  const cachedFacts = cache.latest()
+  const goalsMet = plan.steps
     .filter(({ id }) => run.steps.get(id)?.state !== 'done')
-    .flatMap(({ goal }) => goal.map(check => Number(holds(check, believed) && cache.isFresh([check]))))
+    .flatMap(({ goal }) => goal.map(check => Number(holds(check, cachedFacts) && cache.isFresh([check]))))
   const voters = plan.quorums.flatMap(quorum => quorum.voters.flatMap(({ member, up }) => [member, up]))
-  return JSON.stringify([known.join(''), voters.map(ref => believed.get(factKey(ref)) ?? 'unknown')])
+  return JSON.stringify([goalsMet.join(''), voters.map(ref => cachedFacts.get(factKey(ref)) ?? 'unknown')])
 }
 
 const JOB = /^[^.]+\.(.+)\.(\d+)\.\d+$/
 
-/** A run asks for jobs of the attempt that it is at, and begins none that was begun. */
+/** True if the run may still query this job, which holds only for current and future attempts of unfinished steps. */
 function mayBeAskedFor(job: string, run: Run): boolean {
   const [, id, attempt] = JOB.exec(job) ?? []
   const step = id === undefined ? undefined : run.steps.get(id)
@@ -105,10 +103,10 @@ function mayBeAskedFor(job: string, run: Run): boolean {
   return Number(attempt) > step.attempt || (step.state !== 'waiting' && Number(attempt) === step.attempt)
 }
 
-/** A moment in an estate's JSON (estate.ts). */
+/** Matches timestamp members in JSON: names that end in `Ms`, except durations such as `afterMs`. */
 const MOMENT = /(?<!fter)Ms":(\d+)/g
 
-/** Moments by how long ago they are, and those that have settled by their order. */
+/** Replaces recent timestamps with their age, and old timestamps with their rank. */
 function inItsOwnTime(json: string, nowMs: number): string {
   const isSettled = (atMs: number, before: string): boolean =>
     atMs <= nowMs - SETTLED_MS && !before.endsWith('From')

@@ -6,32 +6,29 @@ import { bootCommand } from '../hosts/login/sudo.ts'
 import { type Job, serveShell, type ShellOptions } from './shell.ts'
 
 export interface ServeOptions extends ShellOptions {
-  /** Channels at once on one connection, as sshd's MaxSessions. Default 10. */
+  /** Maximum number of channels per connection, like sshd's MaxSessions. Defaults to 10. */
   readonly maxSessions?: number
-  /** Shown before the login. */
   readonly banner?: string
-  /** The loopback address that a host is served on. Default 127.0.0.1 for all. */
+  /** Returns the loopback address on which a host listens. Defaults to 127.0.0.1. */
   readonly address?: (host: HostName) => string
 }
 
 export interface Served {
-  /** Port by host. */
   readonly ports: { readonly [name: HostName]: number }
-  /** All hosts' keys in known_hosts form. */
+  /** The keys of all hosts, in known_hosts format. */
   readonly knownHosts: string
-  /** The private key that all hosts let in, in OpenSSH's form. */
+  /** The private key that all hosts accept, in OpenSSH format. */
   readonly clientKey: string
-  /** The same host as it is reached here. */
+  /** Returns the host with the address and port of its local server. */
   at(host: Host): Host
-  /** Cuts all connections, or those of one host, as a broken line does. What runs goes on. */
+  /** Drops the connections to one host, or to all hosts. Running jobs continue. */
   dropConnections(name?: HostName): void
   close(): Promise<void>
 }
 
 /**
- * Real SSH servers on loopback, one a host, in front of the sessions of a pretend estate. They let in one key, and no shell ever
- * runs: a channel must ask for the very command and prelude that hosts/login/ssh.ts sends, and messages are read as data. So what is
- * rehearsed is the real transport.
+ * Starts a real SSH server on loopback for each simulated host, so that rehearsals use the real transport. The servers
+ * parse the protocol as data and never run a shell.
  */
 export async function serveTwin(
   connect: Connect,
@@ -52,7 +49,7 @@ export async function serveTwin(
     const jobs = new Map<string, Job>()
     const open = new Set<Socket>()
     sockets.set(host.name, open)
-    // One ssh2 server a connection: it never tells which socket a connection has, and we must be able to cut just that one.
+    // Use one ssh2 server per connection, because ssh2 does not expose the socket needed to drop a single connection.
     const listener = createServer({ noDelay: true }, socket => {
       open.add(socket)
       socket.on('close', () => open.delete(socket))
@@ -113,12 +110,12 @@ export async function serveTwin(
   }
 }
 
-/** Now and then ssh2 makes a key that it cannot read itself. */
+/** Retries because ssh2 occasionally generates a key that its own parser rejects. */
 export function keyPair(lib: typeof ssh2): { readonly private: string; readonly public: string } {
   for (;;) {
-    const made = lib.utils.generateKeyPairSync('ed25519')
-    const both = [lib.utils.parseKey(made.public), lib.utils.parseKey(made.private)]
-    if (!both.some(key => key instanceof Error)) return made
+    const pair = lib.utils.generateKeyPairSync('ed25519')
+    const both = [lib.utils.parseKey(pair.public), lib.utils.parseKey(pair.private)]
+    if (!both.some(key => key instanceof Error)) return pair
   }
 }
 
@@ -137,7 +134,7 @@ function serveConnection(
   options: ServeOptions,
   drop: () => void,
 ): void {
-  // A host that is down has no SSH server either.
+  // Drop the connection if the simulated host is down.
   session.catch(drop)
   admit(connection, host, allowed)
   let sessions = 0
@@ -168,9 +165,9 @@ function admit(connection: ssh2.Connection, host: Host, allowed: ssh2.ParsedKey)
       context.reject(['publickey'])
       return
     }
-    const right = context.key.data.equals(allowed.getPublicSSH())
+    const isAllowedKey = context.key.data.equals(allowed.getPublicSSH())
     if (
-      right &&
+      isAllowedKey &&
       (context.signature === undefined ||
         allowed.verify(context.blob ?? Buffer.alloc(0), context.signature, context.hashAlgo))
     ) {

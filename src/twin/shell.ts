@@ -11,22 +11,21 @@ import { callReader } from './readCalls.ts'
 import type { Call } from '../hosts/protocol/calls.ts'
 import { serveBatch } from './batch.ts'
 
-/** How a shell behaves where hosts differ, and who is told of what reaches it. */
 export interface ShellOptions {
-  /** What sudo wants where a host's `sudo` is a password. Absent: any password is right. */
+  /** The password that sudo accepts. If absent, any password is accepted. */
   readonly sudoPassword?: string
-  /** Called for each message that a host gets, before it is acted on: `drop()` cuts that connection there. */
+  /** Called before each call is handled. `drop()` closes the connection at that point. */
   readonly onCall?: (host: HostName, call: Call, drop: () => void) => void
 }
 
-/** A job that was started through this server; it goes on when the connection does not. */
+/** A job started through this server. Jobs keep running after their connection closes. */
 export interface Job {
   exit?: Exit
   failed?: Error
   readonly done: Promise<void>
 }
 
-/** One channel: what `sh` with the prelude does on a real host, on a Session. */
+/** Simulates the remote `sh` and its agent functions on one SSH channel. */
 export function serveShell(
   channel: ssh2.ServerChannel,
   host: Host,
@@ -42,9 +41,9 @@ export function serveShell(
   let text = ''
   let nonce = ''
   let gone = false
-  let turn = Promise.resolve()
+  let queue = Promise.resolve()
   let fence: Fence | undefined
-  /** A call that reads bytes off the channel, which are no text. */
+  /** Set while a `take` call is reading raw bytes from the channel. */
   let raw:
     | { readonly wanted: number; readonly parts: Uint8Array[]; readonly done: (all: Uint8Array) => void }
     | undefined
@@ -56,37 +55,37 @@ export function serveShell(
     channel.exit(2)
     channel.end()
   }
-  const both = (...words: readonly string[]): void => {
+  const writeMarker = (...words: readonly string[]): void => {
     if (gone) return
     channel.write(mark(nonce, words))
     channel.stderr.write(mark(nonce, words))
   }
-  const say = (stdout: string | Uint8Array, stderr: string | Uint8Array): void => {
+  const writeOutput = (stdout: string | Uint8Array, stderr: string | Uint8Array): void => {
     if (gone) return
     if (stdout.length > 0) channel.write(stdout)
     if (stderr.length > 0) channel.stderr.write(stderr)
   }
 
-  const act = async (call: Call): Promise<void> => {
+  const handleCall = async (call: Call): Promise<void> => {
     const session = await connected
     switch (call.call) {
       case 'hello':
         nonce = call.nonce
-        both('hello', '0')
+        writeMarker('hello', '0')
         return
       case 'more':
         if (!RARE_SCRIPT.includes(call.text)) stop('this is not the prelude of this version')
         return
       case 'probe': {
-        both('b', String(call.id))
+        writeMarker('b', String(call.id))
         const [exit] = await session.probe([call.line], { timeoutMs: (call.seconds || 30) * 1000 })
         if (exit === undefined) throw new Error('no answer')
-        say(exit.stdout, exit.stderr)
-        both('e', String(call.id), String(exit.code ?? 137))
+        writeOutput(exit.stdout, exit.stderr)
+        writeMarker('e', String(call.id), String(exit.code ?? 137))
         return
       }
       case 'paths': {
-        both('b', String(call.id))
+        writeMarker('b', String(call.id))
         const lines = call.paths.map((path, i) => ({
           argv: pathLook(i < call.files ? 'file' : 'path', path),
           env: {},
@@ -95,59 +94,60 @@ export function serveShell(
         for (const [i, { code, stdout, stderr }] of exits.entries()) {
           const [stat = '', sum = ''] = stdout.split('\n')
           const path = call.paths[i] ?? ''
-          if (code === 0) say(`${stat}|${path}\n${sum === '' ? '' : sum.replace(/-$/, `${path}\n`)}`, '')
-          else say('', stderr)
+          if (code === 0)
+            writeOutput(`${stat}|${path}\n${sum === '' ? '' : sum.replace(/-$/, `${path}\n`)}`, '')
+          else writeOutput('', stderr)
         }
-        both('e', String(call.id), '0')
+        writeMarker('e', String(call.id), '0')
         return
       }
       case 'job': {
-        both('b', String(call.id))
+        writeMarker('b', String(call.id))
         if (jobs.get(call.name)?.exit !== undefined || !jobs.has(call.name))
           jobs.set(call.name, begin(session, call.name, call.line, call.seconds, fence))
         fence = undefined
-        both('e', String(call.id), '0')
+        writeMarker('e', String(call.id), '0')
         return
       }
       case 'follow': {
-        both('b', String(call.id))
+        writeMarker('b', String(call.id))
         const job = jobs.get(call.name)
         const limitMs = 1000 * call.delays.reduce((sum, delay) => sum + delay, 0)
         if (job !== undefined) await settled(job.done, limitMs)
         if (job?.failed instanceof Fenced) {
           jobs.delete(call.name)
-          both('e', String(call.id), 'fenced')
+          writeMarker('e', String(call.id), 'fenced')
           return
         }
         if (job?.failed !== undefined) throw job.failed
-        say(after(job?.exit?.stdout, call.out), after(job?.exit?.stderr, call.err))
-        both('e', String(call.id), ...state(job))
+        writeOutput(after(job?.exit?.stdout, call.out), after(job?.exit?.stderr, call.err))
+        writeMarker('e', String(call.id), ...state(job))
         return
       }
       case 'open':
-        both('b', String(call.id))
+        writeMarker('b', String(call.id))
         file = { path: call.path, mode: call.mode, parts: [] }
-        both('e', String(call.id), '0')
+        writeMarker('e', String(call.id), '0')
         return
       case 'data':
         file?.parts.push(call.bytes)
         return
       case 'close': {
-        both('b', String(call.id))
+        writeMarker('b', String(call.id))
         const written = file
         file = undefined
-        const under = fence
+        const callFence = fence
         fence = undefined
         try {
           const exit =
             written === undefined
               ? undefined
-              : await session.write(written.path, Buffer.concat(written.parts), written.mode, under)
-          say(exit?.stdout ?? '', exit?.stderr ?? '')
-          both('e', String(call.id), String(exit?.code ?? 1))
+              : await session.write(written.path, Buffer.concat(written.parts), written.mode, callFence)
+          writeOutput(exit?.stdout ?? '', exit?.stderr ?? '')
+          writeMarker('e', String(call.id), String(exit?.code ?? 1))
         } catch (error) {
           if (!(error instanceof Fenced)) throw error
-          both('e', String(call.id), String(FENCED_CODE))
+          writeMarker('e', String(call.id), String(FENCED_CODE))
         }
         return
       }
@@ -165,9 +165,10 @@ export function serveShell(
       case 'over': {
         const run = async (
           effect: Extract<Call, { call: 'effect' }>,
-          under: Fence | undefined,
+          callFence: Fence | undefined,
         ): Promise<Exit> => {
-          const job = jobs.get(effect.name) ?? begin(session, effect.name, effect.line, effect.seconds, under)
+          const job =
+            jobs.get(effect.name) ?? begin(session, effect.name, effect.line, effect.seconds, callFence)
           jobs.set(effect.name, job)
           await job.done
           if (job.failed instanceof Fenced) jobs.delete(effect.name)
@@ -178,55 +179,55 @@ export function serveShell(
           if (!gone) channel.write(mark(nonce, ['w', ...words]))
         }
         const sayOut = (text: string): void => {
-          say(text, '')
+          writeOutput(text, '')
         }
         await batch(call, fence, { session, tell, say: sayOut, run })
         if (call.call === 'over') fence = undefined
         return
       }
       case 'lease': {
-        both('b', String(call.id))
-        const seen = await session.lease?.(call.act)
-        say(seen === undefined ? '' : showLease(seen), seen?.trouble ?? '')
-        both('e', String(call.id), seen === undefined || seen.trouble !== undefined ? '1' : '0')
+        writeMarker('b', String(call.id))
+        const status = await session.lease?.(call.act)
+        writeOutput(status === undefined ? '' : showLease(status), status?.trouble ?? '')
+        writeMarker('e', String(call.id), status === undefined || status.trouble !== undefined ? '1' : '0')
         return
       }
       case 'audit': {
-        both('b', String(call.id))
-        say((await session.audit?.(call.lines)) ?? '', '')
-        both('e', String(call.id), '0')
+        writeMarker('b', String(call.id))
+        writeOutput((await session.audit?.(call.lines)) ?? '', '')
+        writeMarker('e', String(call.id), '0')
         return
       }
       case 'keep': {
-        both('b', String(call.id))
+        writeMarker('b', String(call.id))
         const kept = await session.keep?.(call.act)
-        say(kept ?? '', '')
-        both('e', String(call.id), kept === undefined ? '1' : '0')
+        writeOutput(kept ?? '', '')
+        writeMarker('e', String(call.id), kept === undefined ? '1' : '0')
         return
       }
       case 'read': {
-        both('b', String(call.id))
+        writeMarker('b', String(call.id))
         const piece = await session.read?.(call.path, call.from, call.blocks)
-        say(piece?.bytes ?? '', '')
-        both('e', String(call.id), piece === undefined ? '2' : '0', String(piece?.size ?? 0))
+        writeOutput(piece?.bytes ?? '', '')
+        writeMarker('e', String(call.id), piece === undefined ? '2' : '0', String(piece?.size ?? 0))
         return
       }
       case 'take': {
-        const under = fence
+        const callFence = fence
         fence = undefined
         const bytes = await new Promise<Uint8Array>(done => {
           raw = { wanted: call.bytes.length, parts: [], done }
-          both('b', String(call.id))
+          writeMarker('b', String(call.id))
           if (call.bytes.length === 0) done(new Uint8Array())
         })
         raw = undefined
         try {
-          const exit = await session.take?.(call.path, call.from, bytes, call.mode, under)
-          say('', exit?.stderr ?? '')
-          both('e', String(call.id), String(exit?.code ?? 1))
+          const exit = await session.take?.(call.path, call.from, bytes, call.mode, callFence)
+          writeOutput('', exit?.stderr ?? '')
+          writeMarker('e', String(call.id), String(exit?.code ?? 1))
         } catch (error) {
           if (!(error instanceof Fenced)) throw error
-          both('e', String(call.id), String(FENCED_CODE))
+          writeMarker('e', String(call.id), String(FENCED_CODE))
         }
       }
     }
@@ -264,13 +265,13 @@ export function serveShell(
     }
     try {
       for (const call of read(text)) {
-        turn = turn.then(async () => {
+        queue = queue.then(async () => {
           if (gone) return
           options.onCall?.(host.name, call, drop)
-          await act(call)
+          await handleCall(call)
         })
-        turn.catch(() => {
-          // A session that is unreachable is a line that is dead.
+        queue.catch(() => {
+          // Simulate an unreachable host by dropping the connection.
           gone = true
           drop()
         })
@@ -289,7 +290,7 @@ export function serveShell(
   if (expected === undefined) channel.stderr.write(SUDO_WORDS.prompt)
 }
 
-/** Output is sent when the job has ended: a session's lines need not be a beginning of its whole output, byte for byte. */
+/** Starts a job. Output is sent only after the job ends, because streamed lines may differ from the final output. */
 function begin(session: Session, name: string, line: Line, seconds: number, fence: Fence | undefined): Job {
   const running = session.exec(line, {
     job: name,
@@ -317,12 +318,10 @@ function state(job: Job | undefined): string[] {
   return [job.exit.timedOut ? 'late' : 'rc', String(job.exit.code)]
 }
 
-/** What follows after the first `from` bytes. */
 function after(text: string | undefined, from: number): Uint8Array {
   return Buffer.from(text ?? '').subarray(from)
 }
 
-/** Resolves with the promise, or after the time. */
 async function settled(promise: Promise<void>, limitMs: number): Promise<void> {
   let timer: NodeJS.Timeout | undefined
   await Promise.race([promise, new Promise<void>(resolve => (timer = setTimeout(resolve, limitMs)))])

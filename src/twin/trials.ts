@@ -8,40 +8,39 @@ import { leaks } from './leaks.ts'
 import { type Performance, playOn, type Stage } from './play.ts'
 import { likeness, type Rest, restAt } from './rests.ts'
 
-/** One or more things that go wrong: the first in the run, the next in its resume. */
+/** The faults of one test case. The first fault hits the initial run, and the second hits the resume. */
 export type Case = readonly (Fault | Late)[]
 
 export interface Trials {
-  /** The undisturbed run. */
+  /** The result of the fault-free run. */
   readonly whole: Performance
   /**
-   * Plays one case, from the last rest before its first fault to where what follows is known. Of leaks it tells those in what it played:
-   * the others were told when what came before and what follows was.
+   * Simulates one case, from the last checkpoint before its first fault until the outcome is known. Returns only leaks
+   * that earlier cases could not have reported.
    */
   readonly play: (faults: Case) => Promise<{ readonly end: End; readonly leaks: readonly string[] }>
 }
 
-/** What is known to follow from a rest. */
 interface Known {
   readonly end: End
-  /** Those that were met until then. */
+  /** The secrets used until the end of the run. */
   readonly secrets: ReadonlySet<string>
 }
 
-/** Rests of a long run are let go of, every second one, when there are more. */
+/** Above this number of checkpoints, every second checkpoint is dropped to limit memory use. */
 const MOST_RESTS = 256
 
-/** Plays the plan undisturbed, and makes ready to play it with faults. @throws Error when not even that run gets through */
+/** Runs the plan without faults and records checkpoints for the fault cases. Throws if that run fails. */
 export async function createTrials(plan: Plan, stage: Stage, twin: TwinOptions): Promise<Trials> {
   const refs = asked(plan)
-  let rests: Rest[] = []
-  const onTheWay: string[] = []
+  let checkpoints: Rest[] = []
+  const faultFreeHashes: string[] = []
   const whole = await playOn(plan, stage, twin, [], {
     atRest(moment, { calls }) {
       const { knowledge: cache } = moment
-      if (cache) rests.push(restAt({ ...moment, knowledge: cache }, calls, refs))
-      if (rests.length > MOST_RESTS) rests = rests.filter((_, i) => i % 2 === 0)
-      onTheWay.push(likeness(plan, moment))
+      if (cache) checkpoints.push(restAt({ ...moment, knowledge: cache }, calls, refs))
+      if (checkpoints.length > MOST_RESTS) checkpoints = checkpoints.filter((_, i) => i % 2 === 0)
+      faultFreeHashes.push(likeness(plan, moment))
       return false
     },
   })
@@ -50,43 +49,44 @@ export async function createTrials(plan: Plan, stage: Stage, twin: TwinOptions):
     throw new Error(`the undisturbed run ended ${String(whole.run.outcome)} at ${step}: ${why}`)
   }
   const final = normal(whole.estate)
-  const ends = new Map<string, Known>(
-    onTheWay.map(likeness => [likeness, { end: { came: 'through' }, secrets: whole.secrets }]),
+  const outcomes = new Map<string, Known>(
+    faultFreeHashes.map(likeness => [likeness, { end: { came: 'through' }, secrets: whole.secrets }]),
   )
   return {
     whole,
     async play(faults) {
       const at = faults[0]?.at ?? 0
-      const from = rests.findLast(rest => rest.calls <= at)
+      const from = checkpoints.findLast(rest => rest.calls <= at)
       const passed: { readonly likeness: string; readonly part: number }[] = []
       const found: { known?: Known } = {}
-      const one = await playOn(plan, stage, {}, faults, {
+      const result = await playOn(plan, stage, {}, faults, {
         ...(from && { from }),
         atRest(moment, { isFree, part }) {
           if (!isFree) return false
-          const same = likeness(plan, moment)
-          const known = ends.get(same)
-          // Where a run does not get through by itself it matters whether a resume follows.
+          const stateHash = likeness(plan, moment)
+          const known = outcomes.get(stateHash)
+          // Reuse a failed outcome only if no resume is left, because another resume could still succeed.
           if (known && (isDone(known.end) || part === faults.length)) {
             found.known = known
             return true
           }
-          passed.push({ likeness: same, part })
+          passed.push({ likeness: stateHash, part })
           return false
         },
       })
       const { known } = found
-      const end = known?.end ?? judge(plan, final, one)
-      const secrets = new Set([...one.secrets, ...(known?.secrets ?? [])])
-      for (const { likeness, part } of passed) if (part === one.part) ends.set(likeness, { end, secrets })
-      // Each secret is looked for in all that any part of this case said: here what was met before it and after it.
-      const later = [...secrets].filter(secret => !one.secrets.has(secret))
+      const end = known?.end ?? judge(plan, final, result)
+      const secrets = new Set([...result.secrets, ...(known?.secrets ?? [])])
+      for (const { likeness, part } of passed)
+        if (part === result.part) outcomes.set(likeness, { end, secrets })
+      // Also search for secrets that only the skipped part, or only this case, used.
+      const later = [...secrets].filter(secret => !result.secrets.has(secret))
       const fresh = [...secrets].filter(secret => !whole.secrets.has(secret))
       return {
         end,
         leaks: [
-          ...one.leaks,
-          ...leaks(later, one.events, one.argv),
+          ...result.leaks,
+          ...leaks(later, result.events, result.argv),
           ...leaks(fresh, whole.events, whole.argv),
         ],
       }

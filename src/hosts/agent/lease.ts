@@ -1,14 +1,15 @@
-/** Proof that a host is ours: the epoch that our lease has there, and the nonce that only we know. */
+/** A fencing token that proves ownership of a host's lease: the lease's sequence number and a random value. */
 export interface Fence {
   readonly epoch: number
   readonly nonce: string
 }
 
 /**
- * What can be done about a host's lease. `record` and `audit` are one line of JSON each; an audit line is written only when the
- * act took place.
- * - take: makes us the holder in place of the lease of epoch `over` (0: there was none), where there is no newer one.
- * - beat: a sign of life. end: it is over. Both only while `epoch` is the newest.
+ * An operation on a host's lease. `record` and `audit` are single lines of JSON.
+ * - look: reads the lease.
+ * - take: acquires the lease if the newest epoch is still `over` (0 if there was no lease).
+ * - beat: sends a heartbeat if `epoch` is still the newest.
+ * - end: releases the lease if `epoch` is still the newest.
  */
 export type LeaseAct =
   | { readonly verb: 'look' }
@@ -22,31 +23,31 @@ export type LeaseAct =
   | { readonly verb: 'beat'; readonly epoch: number }
   | { readonly verb: 'end'; readonly epoch: number; readonly record: string; readonly audit: string }
 
-/** A host's newest lease, after the act. */
+/** The newest lease on a host, as reported after a lease operation. */
 export interface LeaseSeen {
-  /** 0: nobody ever held one. */
+  /** Sequence number of the lease, or 0 if the host never had a lease. */
   readonly epoch: number
   readonly nonce: string
-  /** Since the last sign of life, by the host's own clock. Undefined: the host was started anew since. */
+  /** Seconds since the last heartbeat, by the host's clock. Undefined if the host has rebooted since. */
   readonly ageSeconds: number | undefined
-  /** Then: since that start, so it is at least so old. */
+  /** The host's uptime, set after a reboot as a lower bound for the age of the lease. */
   readonly upSeconds?: number
-  /** What the holder says of itself: one line of JSON, '' for epoch 0. */
+  /** One line of JSON that describes the lease holder. Empty for epoch 0. */
   readonly record: string
-  /** Set when it is over. */
+  /** The holder's final record, set once the lease has been released. */
   readonly ended?: string
-  /** The host could not write, in its words. */
+  /** The host's error message if the lease could not be written. */
   readonly trouble?: string
-  /** The act was sent more than once, since the line broke: what is seen may have come after it was done. */
+  /** True if the operation was resent after a lost connection, so the first attempt may already have taken effect. */
   readonly again?: true
 }
 
 /**
- * What a run keeps on a host, under /var/lib/runbook/runs.
- * - put: appends when the file has `offset` bytes; answers the size as text in any case.
- * - new: makes it empty.
- * - get: at most 1,000,000 bytes from there on.
- * - list: names of runs, one a line.
+ * An operation on the run records that a host stores under /var/lib/runbook/runs.
+ * - put: appends if the file has exactly `offset` bytes, and always returns the file size as text.
+ * - new: creates or truncates the file.
+ * - get: reads up to 1,000,000 bytes from `offset`.
+ * - list: returns the run names, one per line.
  */
 export type KeepAct =
   | { readonly verb: 'put'; readonly path: string; readonly offset: number; readonly bytes: Uint8Array }
@@ -54,7 +55,7 @@ export type KeepAct =
   | { readonly verb: 'get'; readonly path: string; readonly offset: number }
   | { readonly verb: 'list' }
 
-/** The host has another holder by now, or none: what was sent under the old lease was not begun. */
+/** The host rejected an operation because this run no longer holds the host's lease. */
 export class Fenced extends Error {
   override readonly name = 'Fenced'
   readonly host: string
@@ -64,16 +65,16 @@ export class Fenced extends Error {
   }
 }
 
-/** How a host says that a message came under a lease that is over. */
+/** The exit code with which a host rejects an operation under an outdated lease. */
 export const FENCED_CODE = 97
 
-/** The answer of `rb_lease` as text. */
+/** Formats a lease the way the shell function `rb_lease` prints it. */
 export function showLease({ epoch, nonce, ageSeconds, record, ended }: LeaseSeen): string {
   const head = `${String(epoch)} ${ageSeconds === undefined ? 'boot' : String(ageSeconds)}\n`
   return head + (epoch === 0 ? '' : `${nonce}\n${record}\n`) + (ended === undefined ? '' : `${ended}\n`)
 }
 
-/** Undoes `showLease`. @throws SyntaxError */
+/** Parses the output of the shell function `rb_lease`. @throws SyntaxError */
 export function parseLease(text: string, trouble?: string): LeaseSeen {
   const [head = '', nonce = '', record = '', ended] = text.replace(/\n$/, '').split('\n')
   const [, epoch, age = '', up] = /^(\d+) (-?\d+|boot)(?: (\d+))?$/.exec(head) ?? []

@@ -6,13 +6,13 @@ import { quote } from '../../plan/quote.ts'
 import { endBy, isHandledBeside } from '../signalEnds.ts'
 import { homeFolder } from './home.ts'
 
-/** A folder that only we can read, for control sockets and for the program that asks us for passwords. */
+/** A temporary folder, readable only by this user, for SSH control sockets and the askpass program. */
 export interface Room {
-  /** A name in it that no other caller gets. Short: paths of sockets may have about 100 bytes. */
+  /** Returns a unique path in the folder. The name is short because socket paths are limited to about 100 bytes. */
   file(kind: string): string
-  /** The environment in which an `ssh` asks `answer` instead of a terminal. */
+  /** Returns an environment in which `ssh` sends its prompts to `answer` instead of the terminal. */
   asking(answer: (prompt: string) => Promise<string | undefined>): Promise<Asking>
-  /** Done however this process ends, but for SIGKILL; the answer takes it back. */
+  /** Runs the task when the process exits (except on SIGKILL). Returns a function that unregisters the task. */
   atExit(task: () => void): () => void
   end(): void
 }
@@ -22,7 +22,7 @@ export interface Asking {
   end(): void
 }
 
-/** Passes the prompt on and prints the answer; without an answer it fails, and ssh goes on without. */
+/** Forwards the prompt of `ssh` to this process and prints the answer. Exits with 1 if there is no answer. */
 const SCRIPT = `const socket = require('node:net').connect(process.env.RUNBOOK_ASKPASS)
 let answer = ''
 socket.on('error', () => process.exit(1))
@@ -31,14 +31,13 @@ socket.on('end', () => (answer === '' ? process.exit(1) : process.stdout.write(a
 socket.end(JSON.stringify([process.env.SSH_ASKPASS_PROMPT || '', process.argv[2] || '']))
 `
 
-/** What is to be done for each folder when this process ends. */
 const ends = new Set<() => void>()
 
 function endAll(): void {
   for (const end of ends) end()
 }
 
-/** By itself a signal ends a process without 'exit'. Where others listen, too, they decide what becomes of it. */
+/** Node emits no 'exit' event when a signal kills the process, so clean up here unless another handler exists. */
 function onSignal(signal: 'SIGINT' | 'SIGTERM'): void {
   if (isHandledBeside(signal, onSignal)) return
   endAll()
@@ -46,29 +45,29 @@ function onSignal(signal: 'SIGINT' | 'SIGTERM'): void {
   endBy(signal)
 }
 
-/** The path of a socket may have 103 bytes on a Mac, and `ssh` makes its own under a name that is 17 longer. */
+/** macOS limits socket paths to 103 bytes, and `ssh` appends 17 characters while it creates its socket. */
 const LONGEST_BASE = 65
 
-/** A new folder that only we can read, in the first of these that takes one and where it is of use. */
+/** Creates a folder with mode 0700 in the first base folder that is writable and passes `isUsable`. */
 function makeFolder(
   bases: readonly (string | undefined)[],
-  isOfUse: (folder: string) => boolean,
+  isUsable: (folder: string) => boolean,
 ): string | undefined {
   for (const base of bases) {
     if (base === undefined) continue
     try {
       const folder = mkdtempSync(join(base, 'rb-'))
       chmodSync(folder, 0o700)
-      if (isOfUse(folder)) return folder
+      if (isUsable(folder)) return folder
       rmSync(folder, { recursive: true, force: true })
     } catch {
-      // Not there, full, or not ours: the next one.
+      // The base folder is missing, full or not writable. Try the next.
     }
   }
   return undefined
 }
 
-/** Makes the folder. What is secret goes over a socket in it and never into a file. */
+/** Creates the folder. Secrets are passed through a socket in the folder and never written to a file. */
 export function privateRoom(temporary = tmpdir()): Room {
   const common = ['/tmp', '/var/tmp', process.env['XDG_RUNTIME_DIR']]
   const short = [temporary, ...common].filter(base => base !== undefined && base.length <= LONGEST_BASE)
@@ -85,14 +84,14 @@ export function privateRoom(temporary = tmpdir()): Room {
       return false
     }
   }
-  // No program may be started from many a /tmp (noexec).
+  // /tmp is often mounted noexec, so the askpass program may need a second folder.
   const elsewhere = isExecutable(folder)
     ? undefined
     : makeFolder([...common, homeFolder(process.env), '/dev/shm'], isExecutable)
   const program = join(elsewhere ?? folder, 'askpass')
   const remove = (): void => {
-    for (const one of [folder, elsewhere])
-      if (one !== undefined) rmSync(one, { recursive: true, force: true })
+    for (const path of [folder, elsewhere])
+      if (path !== undefined) rmSync(path, { recursive: true, force: true })
   }
   const servers = new Set<Server>()
   const tasks = new Set<() => void>()
@@ -114,10 +113,10 @@ export function privateRoom(temporary = tmpdir()): Room {
         socket.on('data', chunk => (text += chunk.toString('utf8')))
         socket.on('end', () => {
           const [kind = '', prompt = ''] = JSON.parse(text) as string[]
-          // A notice (touch the token) stays until ssh takes it away; there is no question in it.
+          // Kind 'none' is a notice such as "touch the token", which needs no answer.
           if (kind === 'none') return
           answer(prompt).then(
-            said => socket.end(said === undefined ? '' : `=${said}`),
+            reply => socket.end(reply === undefined ? '' : `=${reply}`),
             () => socket.end(),
           )
         })
@@ -133,7 +132,7 @@ export function privateRoom(temporary = tmpdir()): Room {
           ...process.env,
           SSH_ASKPASS: program,
           SSH_ASKPASS_REQUIRE: 'force',
-          // Without it, an ssh before 8.4 does not ask.
+          // OpenSSH before 8.4 uses SSH_ASKPASS only if DISPLAY is set.
           DISPLAY: process.env['DISPLAY'] ?? ':0',
           RUNBOOK_ASKPASS: path,
         },

@@ -9,7 +9,7 @@ import { inHome, type Route, USE_OPENSSH } from './route.ts'
 
 type Ssh2 = typeof ssh2
 
-/** One way to log in, and how an error names it. */
+/** One authentication attempt. `shown` describes the attempt in error messages. */
 export interface Attempt {
   readonly method: 'publickey' | 'password' | 'keyboard-interactive'
   readonly shown: string
@@ -18,31 +18,32 @@ export interface Attempt {
 
 export interface Attempts {
   readonly attempts: readonly Attempt[]
-  /** Keys that were there and could not be used, each with its reason. */
+  /** Keys that exist but cannot be used, each with the reason. */
   readonly unusable: readonly string[]
-  /** How many encrypted keys were left out because nobody was asked for their passphrases yet. */
+  /** Number of encrypted keys that were skipped because the user has not been asked for passphrases yet. */
   readonly locked: number
 }
 
 /**
- * The ways to log in to a host, best first: the key that the playbook names, alone (through the agent where that holds it); else
- * the given private keys; else the agent and the keys that OpenSSH's configuration names, or the default ones in ~/.ssh; and
- * after them the password where there is one, also for keyboard-interactive.
- * @param ask whether a person may be asked for passphrases of keys that nobody named; for a named one they always are
+ * Lists the authentication attempts for a host, in order:
+ * 1. Keys: the playbook's `identityFile` if set, else `options.privateKeys`, else the agent and OpenSSH's identity
+ * files.
+ * 2. The password, if set, both as password and as keyboard-interactive authentication.
+ * @param mayPrompt also ask for passphrases of keys that the playbook does not name
  */
 export async function attemptsFor(
   host: Host,
-  way: Route,
+  route: Route,
   options: SshOptions,
   home: string,
   lib: Ssh2,
-  ask: boolean,
+  mayPrompt: boolean,
 ): Promise<Attempts> {
   const attempts: Attempt[] = []
-  const unusable: string[] = [...way.unusable]
+  const unusable: string[] = [...route.unusable]
   let locked = 0
-  const username = way.user
-  const { agent } = way
+  const username = route.user
+  const { agent } = route
   const addKey = (shown: string, key: ssh2.ParsedKey): void => {
     attempts.push({
       method: 'publickey',
@@ -52,17 +53,17 @@ export async function attemptsFor(
   }
   const addFile = async (file: string, wanted: boolean): Promise<void> => {
     const path = inHome(file, home)
-    const held = agent === undefined ? undefined : await agentFor(path, agent, lib)
-    if (held !== undefined) {
-      // Where the whole agent is offered it was offered before.
-      if (!way.identitiesOnly) return
+    const keyAgent = agent === undefined ? undefined : await agentFor(path, agent, lib)
+    if (keyAgent !== undefined) {
+      // All keys of the agent were already added above, including this key.
+      if (!route.identitiesOnly) return
       attempts.push({
         method: 'publickey',
         shown: `${file} (held by the agent)`,
-        auth: { type: 'agent', username, agent: held },
+        auth: { type: 'agent', username, agent: keyAgent },
       })
     } else {
-      const read = await readKey(path, file, options, lib, wanted || ask)
+      const read = await readKey(path, file, options, lib, wanted || mayPrompt)
       if (read === 'locked') locked += 1
       else if (typeof read !== 'string') addKey(file, read)
       else if (wanted || !read.endsWith('no such file')) unusable.push(read)
@@ -80,7 +81,7 @@ export async function attemptsFor(
       else addKey('given key', key)
     }
   } else {
-    if (agent !== undefined && !way.identitiesOnly) {
+    if (agent !== undefined && !route.identitiesOnly) {
       attempts.push({
         method: 'publickey',
         shown: 'the keys of the agent',
@@ -88,18 +89,18 @@ export async function attemptsFor(
           type: 'agent',
           username,
           agent: await agentWithFirst(
-            way.identities.map(({ file }) => inHome(file, home)),
+            route.identities.map(({ file }) => inHome(file, home)),
             agent,
             lib,
           ),
         },
       })
     }
-    for (const { file, wanted } of way.identities) await addFile(file, wanted)
+    for (const { file, wanted } of route.identities) await addFile(file, wanted)
   }
   if (host.password !== undefined) {
     const password = await options.secret(host.password.secret)
-    let isSaid = false
+    let isPasswordSent = false
     attempts.push(
       { method: 'password', shown: 'the password', auth: { type: 'password', username, password } },
       {
@@ -111,13 +112,13 @@ export async function attemptsFor(
           prompt: (_name, _instructions, _lang, prompts, finish) => {
             finish(
               prompts.map(({ prompt, echo }) => {
-                if (echo !== true && !isSaid) {
-                  isSaid = true
+                if (echo !== true && !isPasswordSent) {
+                  isPasswordSent = true
                   return password
                 }
-                // A code, or a new password since this one has expired: not to be answered with the old one.
+                // A second prompt asks for a one-time code or a new password, so the password is not sent again.
                 unusable.push(
-                  `the server also asks ${JSON.stringify(prompt.trim())}, which nobody can answer here`,
+                  `the server also asks ${JSON.stringify(prompt.trim())}, which runbook cannot answer`,
                 )
                 return ''
               }),
@@ -130,56 +131,57 @@ export async function attemptsFor(
   return { attempts, unusable, locked }
 }
 
-/** The whole agent, its keys of these files first, as ssh has it: a server hangs up after a few keys that it does not take. */
+/** Returns an agent that offers the keys of the given files first, because servers disconnect after a few wrong keys. */
 async function agentWithFirst(paths: readonly string[], socket: string, lib: Ssh2): Promise<ssh2.BaseAgent> {
   const wanted = await Promise.all(paths.map(path => publicHalf(path, lib)))
-  const place = (key: unknown): number => {
-    const at = isParsed(key) ? wanted.findIndex(one => one?.equals(key.getPublicSSH())) : -1
+  const rankOf = (key: unknown): number => {
+    const at = isParsed(key) ? wanted.findIndex(publicKey => publicKey?.equals(key.getPublicSSH())) : -1
     return at === -1 ? wanted.length : at
   }
   const agent = lib.createAgent(socket)
-  const ask = agent.getIdentities.bind(agent)
-  agent.getIdentities = give => {
-    ask((error, keys) => {
-      give(
+  const listKeys = agent.getIdentities.bind(agent)
+  agent.getIdentities = callback => {
+    listKeys((error, keys) => {
+      callback(
         error,
-        keys?.toSorted((one, other) => place(one) - place(other)),
+        keys?.toSorted((a, b) => rankOf(a) - rankOf(b)),
       )
     })
   }
   return agent
 }
 
-/** The public half of a private key: FILE.pub, else what an OpenSSH key says of itself before its encrypted part. */
+/** Reads the public key from FILE.pub, or else from the unencrypted header of an OpenSSH private key. */
 async function publicHalf(path: string, lib: Ssh2): Promise<Buffer | undefined> {
   const read = async (file: string): Promise<string> => readFile(file).then(decodeText, () => '')
   const key = lib.utils.parseKey((await read(path.endsWith('.pub') ? path : `${path}.pub`)).trim())
   if (!(key instanceof Error)) return key.getPublicSSH()
   const [, base64 = ''] = /BEGIN OPENSSH PRIVATE KEY-----([^-]+)/.exec(await read(path)) ?? []
   const bytes = Buffer.from(base64, 'base64')
-  const field = (at: number): number => (at + 4 <= bytes.length ? at + 4 + bytes.readUInt32BE(at) : Infinity)
-  // 'openssh-key-v1\0', three fields about the encryption, how many keys there are, and the first of them.
-  const at = field(field(field(15))) + 4
-  return field(at) <= bytes.length ? bytes.subarray(at + 4, field(at)) : undefined
+  const fieldEnd = (at: number): number =>
+    at + 4 <= bytes.length ? at + 4 + bytes.readUInt32BE(at) : Infinity
+  // Skip the magic 'openssh-key-v1\0', three encryption fields and the key count to reach the first public key.
+  const at = fieldEnd(fieldEnd(fieldEnd(15))) + 4
+  return fieldEnd(at) <= bytes.length ? bytes.subarray(at + 4, fieldEnd(at)) : undefined
 }
 
-/** The agent with just the one key that lies in this file, if it holds it. */
+/** Returns an agent that offers only the key in this file, or undefined if the agent does not hold that key. */
 async function agentFor(path: string, socket: string, lib: Ssh2): Promise<ssh2.BaseAgent | undefined> {
   const wanted = await publicHalf(path, lib)
   if (wanted === undefined) return undefined
   const agent = lib.createAgent(socket)
   const keys = await new Promise<readonly ssh2.ParsedKey[]>(resolve => {
-    // An agent that does not answer is one that is not there.
+    // Treat an agent that does not answer within 5 seconds as having no keys.
     const timer = setTimeout(resolve, 5000, [])
     agent.getIdentities((error, found) => {
       clearTimeout(timer)
       resolve(error instanceof Error ? [] : (found ?? []).filter(key => isParsed(key)))
     })
   })
-  const mine = keys.filter(key => key.getPublicSSH().equals(wanted))
-  if (mine.length === 0) return undefined
-  agent.getIdentities = give => {
-    give(null, [...mine])
+  const matching = keys.filter(key => key.getPublicSSH().equals(wanted))
+  if (matching.length === 0) return undefined
+  agent.getIdentities = callback => {
+    callback(null, [...matching])
   }
   return agent
 }
@@ -195,27 +197,26 @@ function isParsed(key: unknown): key is ssh2.ParsedKey {
   return typeof key === 'object' && key !== null && 'getPublicSSH' in key
 }
 
-/** Passphrases asked for in this process, by file: a person is asked once. */
+/** Passphrases by key file, so that the user is asked only once per file. */
 const passphrases = new WeakMap<SshOptions, Map<string, Promise<string | undefined>>>()
 
-/** Keys by their text, read once for all hosts. */
 const parsed = new WeakMap<SshOptions, Map<string, ReturnType<Ssh2['utils']['parseKey']>>>()
 
 function parsedOnce(text: string, options: SshOptions, lib: Ssh2): ReturnType<Ssh2['utils']['parseKey']> {
-  const known = parsed.get(options) ?? new Map<string, ReturnType<Ssh2['utils']['parseKey']>>()
-  parsed.set(options, known)
-  const key = known.get(text) ?? lib.utils.parseKey(text)
-  known.set(text, key)
+  const cache = parsed.get(options) ?? new Map<string, ReturnType<Ssh2['utils']['parseKey']>>()
+  parsed.set(options, cache)
+  const key = cache.get(text) ?? lib.utils.parseKey(text)
+  cache.set(text, key)
   return key
 }
 
-/** The private key; else why it cannot be used; `locked` when it is encrypted and nobody may be asked yet. */
+/** Returns the private key, 'locked' if a passphrase is needed and prompting is not allowed, or an error message. */
 async function readKey(
   path: string,
   shown: string,
   options: SshOptions,
   lib: Ssh2,
-  ask: boolean,
+  mayPrompt: boolean,
 ): Promise<ssh2.ParsedKey | string> {
   let text: string
   try {
@@ -241,7 +242,7 @@ async function readKey(
       : ''
     return `${shown}: ${plain.message}${kinds}`
   }
-  if (!ask && options.passphrase !== undefined) return 'locked'
+  if (!mayPrompt && options.passphrase !== undefined) return 'locked'
   let asked = passphrases.get(options)
   if (asked === undefined) passphrases.set(options, (asked = new Map<string, Promise<string | undefined>>()))
   let answer = asked.get(path)
@@ -261,20 +262,20 @@ function keyPrint(key: ssh2.ParsedKey): string {
 export interface AuthLog {
   readonly handler: Handler
   readonly tried: readonly string[]
-  /** What the server said it would accept, after the first refusal. */
+  /** Returns the authentication methods that the server listed in its last refusal. */
   readonly offered: () => readonly string[]
-  /** Whether the server took one way to log in and wants another one besides. */
+  /** True if the server accepted one method and requires a second method as well. */
   readonly wantsMore: () => boolean
-  /** The first attempt, if it is a key of which one signature fits every server; it counts as tried then. */
   readonly takeKey: () => OwnKey | undefined
 }
 
 /**
- * Offers one attempt after the other, of the methods that the server takes by then. The first one goes out at once.
- * @param refused methods by which the password was refused: it would be as wrong once more, and some accounts are locked after a few
+ * Creates an ssh2 authentication handler that tries the attempts in order, skipping methods the server does not offer.
+ * @param refused methods for which the password was rejected; not retried, because repeated failures can lock an
+ * account
  */
 export function authSequence(attempts: readonly Attempt[], refused = new Set<Attempt['method']>()): AuthLog {
-  const left = [...attempts]
+  const remaining = [...attempts]
   let last: Attempt | undefined
   const tried: string[] = []
   let offered: readonly string[] = []
@@ -284,26 +285,26 @@ export function authSequence(attempts: readonly Attempt[], refused = new Set<Att
     offered: () => offered,
     wantsMore: () => wantsMore,
     takeKey() {
-      const [first] = left
+      const [first] = remaining
       const key = first?.auth.type === 'publickey' ? (first.auth.key as unknown as ssh2.ParsedKey) : undefined
       if (first === undefined || key === undefined || !/^(ssh-ed25519|ecdsa-)/.test(key.type))
         return undefined
       tried.push(first.shown)
-      last = left.shift()
+      last = remaining.shift()
       return { username: first.auth.username, key }
     },
     handler(methods, partial, next) {
       if (methods !== null) offered = methods
       if (partial === true) wantsMore = true
       if (last !== undefined && methods !== null && partial !== true) {
-        // What the server does not take yet it has not judged: it may want the password first.
-        if (!methods.includes(last.method)) left.unshift(last)
+        // The server does not accept this method yet (it may want the password first), so keep the attempt for later.
+        if (!methods.includes(last.method)) remaining.unshift(last)
         else if (last.method !== 'publickey') refused.add('password').add('keyboard-interactive')
       }
-      const at = left.findIndex(
+      const at = remaining.findIndex(
         ({ method }) => !refused.has(method) && (methods === null || methods.includes(method)),
       )
-      last = at === -1 ? undefined : left.splice(at, 1)[0]
+      last = at === -1 ? undefined : remaining.splice(at, 1)[0]
       if (last === undefined) return false
       tried.push(last.shown)
       next(last.auth)

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 
-/** The home folder that this machine has on record for our user id. Undefined: it knows no such user, as in many containers. */
+/** Returns the user's home folder from /etc/passwd, or undefined if the user has no entry (common in containers). */
 function accountHome(): string | undefined {
   try {
     return absolute(userInfo().homedir)
@@ -11,13 +11,13 @@ function accountHome(): string | undefined {
   }
 }
 
-/** The home folder as programs take it: HOME, else the account's. Never throws; undefined: there is none. */
+/** Returns HOME, or else the home folder of the user's account, or undefined if neither is set. */
 export function homeFolder(env: NodeJS.ProcessEnv, account = accountHome): string | undefined {
   return absolute(env['HOME']) ?? account()
 }
 
 /**
- * Where a program keeps files of one kind. Paths that are not absolute do not count.
+ * Returns the user's XDG cache or configuration folder. Relative paths are ignored.
  * @see https://specifications.freedesktop.org/basedir-spec/latest/
  */
 export function userFolder(
@@ -25,14 +25,14 @@ export function userFolder(
   env: NodeJS.ProcessEnv,
   account = accountHome,
 ): string | undefined {
-  const given = absolute(env[kind === 'cache' ? 'XDG_CACHE_HOME' : 'XDG_CONFIG_HOME'])
+  const configured = absolute(env[kind === 'cache' ? 'XDG_CACHE_HOME' : 'XDG_CONFIG_HOME'])
   const home = homeFolder(env, account)
-  return given ?? (home && join(home, `.${kind}`))
+  return configured ?? (home && join(home, `.${kind}`))
 }
 
 /**
- * The home folder whose `.ssh` counts. OpenSSH takes the account's, whatever HOME says, and the two differ in GitHub's container jobs. Only
- * where the account has no `.ssh`, the one below HOME is taken. Never throws.
+ * Returns the home folder that contains `.ssh`. Like OpenSSH, prefers the account's home folder over HOME. The two
+ * differ in GitHub's container jobs.
  */
 export function sshHome(env: NodeJS.ProcessEnv, account = accountHome): string {
   const homes = [account(), absolute(env['HOME'])].filter(home => home !== undefined)

@@ -1,23 +1,22 @@
 import { createHash, createHmac } from 'node:crypto'
 
-/** One line of a known_hosts file that says something. */
 export interface KnownHost {
   readonly marker?: 'revoked' | 'cert-authority'
-  /** Comma-separated patterns, or one hashed name. */
+  /** Comma-separated host patterns, or one hashed host name. */
   readonly names: string
   readonly type: string
-  /** Base64. */
+  /** The public key in base64. */
   readonly key: string
   readonly file: string
   readonly line: number
 }
 
 /**
- * `ok`, or why not:
- * - `unknown`: no line names this host
- * - `changed`: lines name it with other keys, `expected`
- * - `revoked`: a line says never to trust this key
- * - `authority`: only a certificate authority is on file, and we cannot negotiate host certificates
+ * Result of checking a host key. Reasons for rejection:
+ * - `unknown`: known_hosts has no line for the host
+ * - `changed`: known_hosts has other keys for the host, listed in `expected`
+ * - `revoked`: the key is marked as revoked
+ * - `authority`: only a certificate authority is listed, and ssh2 does not support host certificates
  */
 export type Verdict =
   | { readonly ok: true }
@@ -28,7 +27,7 @@ export type Verdict =
       readonly expected: readonly KnownHost[]
     }
 
-/** Reads OpenSSH's known_hosts form. Lines it cannot read are left out, as ssh does. */
+/** Parses a known_hosts file. Like OpenSSH, skips invalid lines. */
 export function parseKnownHosts(text: string, file: string): KnownHost[] {
   return text.split('\n').flatMap((raw, index) => {
     const words = raw.trim().split(/\s+/)
@@ -49,54 +48,58 @@ export function parseKnownHosts(text: string, file: string): KnownHost[] {
   })
 }
 
-/** The lines that name this host at this port. A port other than 22 is looked for as `[host]:port`. */
-export function linesFor(known: readonly KnownHost[], address: string, port: number): KnownHost[] {
+export function linesFor(knownHosts: readonly KnownHost[], address: string, port: number): KnownHost[] {
   const name = hostName(address, port)
-  return known.filter(line => names(line.names, name))
+  return knownHosts.filter(line => names(line.names, name))
 }
 
-/** What known_hosts calls a host. */
 export function hostName(address: string, port: number): string {
   const host = address.toLowerCase()
   return port === 22 ? host : `[${host}]:${String(port)}`
 }
 
-/** Whether this key, in SSH's own binary form, may be trusted for this host. */
-export function judge(known: readonly KnownHost[], address: string, port: number, key: Uint8Array): Verdict {
+/** Checks a host key, given in SSH wire format, against the known_hosts lines. */
+export function judge(
+  knownHosts: readonly KnownHost[],
+  address: string,
+  port: number,
+  key: Uint8Array,
+): Verdict {
   const text = Buffer.from(key).toString('base64')
-  const lines = linesFor(known, address, port)
+  const lines = linesFor(knownHosts, address, port)
   const revoked = lines.filter(line => line.marker === 'revoked' && line.key === text)
   if (revoked.length > 0) return { ok: false, why: 'revoked', expected: revoked }
   const plain = lines.filter(line => line.marker === undefined)
   if (plain.some(line => line.key === text)) return { ok: true }
   if (plain.length > 0) return { ok: false, why: 'changed', expected: plain }
-  // As ssh does: a key on file for the host at its usual port is good for its other ports, but is not held against them.
-  if (port !== 22 && judge(known, address, 22, key).ok) return { ok: true }
+  // Like OpenSSH, also accept a key that is recorded for the same host on port 22.
+  if (port !== 22 && judge(knownHosts, address, 22, key).ok) return { ok: true }
   const authority = lines.filter(line => line.marker === 'cert-authority')
   if (authority.length > 0) return { ok: false, why: 'authority', expected: authority }
   return { ok: false, why: 'unknown' }
 }
 
-/** The key algorithms to ask for first: those of the keys on file, so that the server shows a key we can compare. */
-export function algorithmsFor(known: readonly KnownHost[], address: string, port: number): string[] {
-  const lines = [...linesFor(known, address, port), ...(port === 22 ? [] : linesFor(known, address, 22))]
+/** Returns the algorithms of the host's recorded keys. Requesting these first makes the server present a known key. */
+export function algorithmsFor(knownHosts: readonly KnownHost[], address: string, port: number): string[] {
+  const lines = [
+    ...linesFor(knownHosts, address, port),
+    ...(port === 22 ? [] : linesFor(knownHosts, address, 22)),
+  ]
   const types = lines.filter(line => line.marker === undefined).map(line => line.type)
   return [...new Set(types)].flatMap(type => (type === 'ssh-rsa' ? ['rsa-sha2-512', 'rsa-sha2-256'] : [type]))
 }
 
-/** As ssh shows it: SHA256:… */
 export function fingerprint(key: Uint8Array): string {
   return `SHA256:${createHash('sha256').update(key).digest('base64').replace(/=+$/, '')}`
 }
 
-/** 'ssh-ed25519' and the like, read from the key itself; '' when it is no key. */
+/** Returns the type of a key in SSH wire format, such as 'ssh-ed25519', or '' if the key is invalid. */
 export function keyType(key: Uint8Array): string {
   if (key.length < 4) return ''
   const length = Buffer.from(key.buffer, key.byteOffset, 4).readUInt32BE()
   return length > 64 || key.length < 4 + length ? '' : Buffer.from(key).toString('latin1', 4, 4 + length)
 }
 
-/** A line to put on file, with its newline. */
 export function knownHostsLine(address: string, port: number, key: Uint8Array): string {
   return `${hostName(address, port)} ${keyType(key)} ${Buffer.from(key).toString('base64')}\n`
 }
@@ -106,7 +109,7 @@ function names(patterns: string, name: string): boolean {
     const [, , salt = '', hash = ''] = patterns.split('|')
     return createHmac('sha1', Buffer.from(salt, 'base64')).update(name).digest('base64') === hash
   }
-  // Most lines name one host, and each host looks at all of them.
+  // Fast path for the common case of a single host name without wildcards.
   if (!/[*?!,]/.test(patterns)) return patterns.length === name.length && patterns.toLowerCase() === name
   let found = false
   for (const pattern of patterns.toLowerCase().split(',')) {
@@ -118,7 +121,7 @@ function names(patterns: string, name: string): boolean {
   return found
 }
 
-/** `*` and `?` only, in time linear in both (no regular expression: patterns come from files of others). */
+/** Matches `*` and `?` patterns. Avoids regular expressions, which untrusted patterns could make very slow. */
 export function wildcard(pattern: string, text: string): boolean {
   let p = 0
   let t = 0

@@ -1,6 +1,6 @@
 import { userInfo } from 'node:os'
 
-/** The name of whoever started us; their number where this machine has no name for it, as in a container that was given a user id of elsewhere. */
+/** Returns the current user's name, or the numeric user id if the id has no name (common in containers). */
 export function localUser(info: () => { readonly username: string } = userInfo): string {
   try {
     return info().username

@@ -16,57 +16,56 @@ import type { SshConfig } from './sshConfig.ts'
 import { becomeRoot, bootCommand } from './sudo.ts'
 import { inHome } from './route.ts'
 
-/** How long a master stays when we are gone without a word (kill -9). */
+/** How long an idle ControlMaster process stays alive if runbook is killed with SIGKILL. */
 const PERSIST_SECONDS = 60
 
-/** What a master is made with. */
 export interface MasterMeans {
   readonly room: Room
   readonly home: string
   readonly config: SshConfig | undefined
-  /** The connection of the jump host that the playbook names. */
+  /** The connection to the jump host, if the playbook names a jump host. */
   readonly through?: Connection
 }
 
 /**
- * A connection that this machine's own `ssh` holds: a master in the background, over which every shell is a session of its own.
- * It reads OpenSSH's configuration itself; the playbook's words are options on its command line, which win.
+ * Connects with the system's `ssh` as a background ControlMaster. Each shell is a session on that master. Playbook
+ * settings are passed as command-line options, so they override OpenSSH's configuration.
  * @throws Unreachable
  */
-export async function openMaster(host: Host, options: SshOptions, means: MasterMeans): Promise<Connection> {
-  const { room, config } = means
+export async function openMaster(host: Host, options: SshOptions, context: MasterMeans): Promise<Connection> {
+  const { room, config } = context
   const program = options.openssh?.program ?? 'ssh'
   const control = room.file('c')
   const log = room.file('l')
-  const open = options.open?.[host.name] ?? []
-  const user = (open.includes('user') ? config?.user : undefined) ?? host.user
+  const unsetFields = options.open?.[host.name] ?? []
+  const user = (unsetFields.includes('user') ? config?.user : undefined) ?? host.user
   const where = `${host.name} (${user}@${config?.hostname ?? host.address}, by ssh)`
   const sudoPassword = typeof host.sudo === 'object' ? await options.secret(host.sudo.secret) : undefined
   const limitMs = 3000 * options.connectTimeoutSeconds
   let late = false
   let child: ChildProcess | undefined
   let timer: NodeJS.Timeout | undefined
-  const rest = (): void => {
+  const restartTimer = (): void => {
     clearTimeout(timer)
     timer = setTimeout(() => {
       late = true
       child?.kill()
     }, limitMs)
   }
-  const asking = await room.asking(async prompt => {
+  const askpass = await room.asking(async prompt => {
     clearTimeout(timer)
     try {
       return await answerTo(prompt, host, user, options, config)
     } finally {
-      rest()
+      restartTimer()
     }
   })
-  rest()
-  const words = [...masterWords(host, user, options, means), '-S', control, '-v', '-E', log, '-N', '-f']
+  restartTimer()
+  const args = [...masterWords(host, user, options, context), '-S', control, '-v', '-E', log, '-N', '-f']
   const address = host.address.replace(/^\[(.*)\]$/, '$1')
   const code = await new Promise<number | string>(resolve => {
-    // A session of its own, so that a Ctrl-C at the terminal is ours alone to handle, and no terminal is there to ask.
-    child = spawn(program, [...words, '--', address], { stdio: 'ignore', detached: true, env: asking.env })
+    // Detach `ssh` from the terminal, so that it neither receives Ctrl-C nor prompts there.
+    child = spawn(program, [...args, '--', address], { stdio: 'ignore', detached: true, env: askpass.env })
     child.once('error', error => {
       resolve((error as NodeJS.ErrnoException).code === 'ENOENT' ? `there is no "${program}"` : error.message)
     })
@@ -75,11 +74,18 @@ export async function openMaster(host: Host, options: SshOptions, means: MasterM
     })
   })
   clearTimeout(timer)
-  asking.end()
-  const said = readLog(log)
+  askpass.end()
+  const logText = readLog(log)
   if (code !== 0)
-    throw masterFailure({ host: host.name, where, code, late, said, seconds: options.connectTimeoutSeconds })
-  const { hostKey } = parseLog(said)
+    throw masterFailure({
+      host: host.name,
+      where,
+      code,
+      late,
+      said: logText,
+      seconds: options.connectTimeoutSeconds,
+    })
+  const { hostKey } = parseLog(logText)
   const mux = [
     '-F',
     'none',
@@ -94,18 +100,18 @@ export async function openMaster(host: Host, options: SshOptions, means: MasterM
   ]
   let closed = false
   const exit = ['-F', 'none', '-S', control, '-O', 'exit', 'master']
-  // Whatever way this process ends but by SIGKILL, the master ends with it.
-  const takeBack = room.atExit(() => spawnSync(program, exit, { stdio: 'ignore', timeout: 1000 }))
+  // Stop the ControlMaster when this process exits.
+  const cancelExitTask = room.atExit(() => spawnSync(program, exit, { stdio: 'ignore', timeout: 1000 }))
   const close = async (): Promise<void> => {
     if (closed) return
     closed = true
-    takeBack()
+    cancelExitTask()
     await promisify(execFile)(program, exit, { timeout: 5000 }).catch(() => undefined)
   }
-  const wrong = checkPin(host.name, where, hostKey, options.pins)
-  if (wrong !== undefined) {
+  const pinError = checkPin(host.name, where, hostKey, options.pins)
+  if (pinError !== undefined) {
     await close()
-    throw wrong
+    throw pinError
   }
 
   const shell = async (): Promise<Shell> => {
@@ -116,27 +122,28 @@ export async function openMaster(host: Host, options: SshOptions, means: MasterM
       return new ShellLost(false, closed ? '' : noise)
     }
     let noise = ''
-    const hear = (chunk: Buffer): void => void (noise = (noise + chunk.toString('utf8')).slice(-2000))
-    channel.stderr.on('data', hear)
+    const collectStderr = (chunk: Buffer): void =>
+      void (noise = (noise + chunk.toString('utf8')).slice(-2000))
+    channel.stderr.on('data', collectStderr)
     const ended = new Promise<never>((_, reject) => {
       channel.once('close', () => {
-        const tell = (): void => {
+        const rejectAsLost = (): void => {
           clearTimeout(timer)
-          channel.stderr.off('end', tell)
+          channel.stderr.off('end', rejectAsLost)
           reject(lost(noise.trim()))
         }
-        // Why it ended is often read later than that it ended.
-        const timer = setTimeout(tell, 1000)
-        if (channel.stderr.readableEnded) tell()
-        else channel.stderr.once('end', tell)
+        // The error text on stderr often arrives after the close event, so wait up to a second for the text.
+        const timer = setTimeout(rejectAsLost, 1000)
+        if (channel.stderr.readableEnded) rejectAsLost()
+        else channel.stderr.once('end', rejectAsLost)
       })
     })
     ended.catch(() => undefined)
     await Promise.race([becomeRoot({ ...host, user }, channel, sudoPassword), ended])
-    const spoken = new Promise(resolve => channel.once('data', resolve))
+    const firstOutput = new Promise(resolve => channel.once('data', resolve))
     const opened = openShell(channel, randomBytes(16).toString('hex'), options.env)
-    await Promise.race([spoken, ended])
-    channel.stderr.removeListener('data', hear)
+    await Promise.race([firstOutput, ended])
+    channel.stderr.removeListener('data', collectStderr)
     return opened
   }
   const isAlive = (): boolean =>
@@ -163,14 +170,14 @@ function masterWords(
   { room, home, config, through }: MasterMeans,
 ): string[] {
   const set = (name: string, value: string): string[] => ['-o', `${name}=${value}`]
-  const open = options.open?.[host.name] ?? []
+  const unsetFields = options.open?.[host.name] ?? []
   const strict = (options.hostKeys ?? config?.hostKeys ?? 'strict') === 'strict' ? 'yes' : 'accept-new'
   const { agent, knownHostsFiles: files } = options
-  const words = [
+  const args = [
     ...(options.openssh?.file === undefined ? [] : ['-F', options.openssh.file]),
     '-l',
     user,
-    ...(open.includes('port') ? [] : ['-p', String(host.port)]),
+    ...(unsetFields.includes('port') ? [] : ['-p', String(host.port)]),
     ...set('ControlMaster', 'yes'),
     ...set('ControlPersist', String(PERSIST_SECONDS)),
     ...set('StrictHostKeyChecking', strict),
@@ -185,23 +192,23 @@ function masterWords(
   ]
   if (files !== undefined) {
     const shown = files.map(file => `"${inHome(file, home)}"`).join(' ')
-    words.push(...set('UserKnownHostsFile', shown === '' ? 'none' : shown))
+    args.push(...set('UserKnownHostsFile', shown === '' ? 'none' : shown))
   }
   if (options.knownHosts !== undefined) {
     const file = room.file('k')
     writeFileSync(file, options.knownHosts, { mode: 0o600 })
-    words.push(...set('GlobalKnownHostsFile', file))
+    args.push(...set('GlobalKnownHostsFile', file))
   }
   if (host.identityFile !== undefined)
-    words.push('-i', inHome(host.identityFile, home), ...set('IdentitiesOnly', 'yes'))
-  if (agent !== undefined) words.push(...set('IdentityAgent', agent === false ? 'none' : agent))
-  if (through?.proxyCommand !== undefined) words.push(...set('ProxyCommand', through.proxyCommand))
-  return words
+    args.push('-i', inHome(host.identityFile, home), ...set('IdentitiesOnly', 'yes'))
+  if (agent !== undefined) args.push(...set('IdentityAgent', agent === false ? 'none' : agent))
+  if (through?.proxyCommand !== undefined) args.push(...set('ProxyCommand', through.proxyCommand))
+  return args
 }
 
 /**
- * What to say to a question of ssh. The password goes only to the host it is for: another hop on the way may ask as well, by the
- * same program. Undefined: nothing.
+ * Returns the passphrase or password for a prompt of `ssh`, or undefined. Jump hosts prompt through the same program,
+ * so the password is returned only if the prompt is for this host.
  */
 async function answerTo(
   prompt: string,
@@ -214,20 +221,20 @@ async function answerTo(
   if (key !== undefined) return options.passphrase?.(key)
   if (!/password/i.test(prompt) || host.password === undefined) return undefined
   const names = [host.address, config?.hostname, config?.hostKeyAlias].filter(name => name !== undefined)
-  const isOurs = names.some(name => prompt.toLowerCase().includes(`${user}@${name}`.toLowerCase()))
-  const asksOthers = config?.proxyJump !== undefined || config?.proxyCommand !== undefined
-  if (!isOurs && (asksOthers || /\S+@\S+/.test(prompt))) return undefined
+  const isForThisHost = names.some(name => prompt.toLowerCase().includes(`${user}@${name}`.toLowerCase()))
+  const hasProxy = config?.proxyJump !== undefined || config?.proxyCommand !== undefined
+  if (!isForThisHost && (hasProxy || /\S+@\S+/.test(prompt))) return undefined
   return options.secret(host.password.secret)
 }
 
-/** A session of the master as a channel. */
-function channelOf(program: string, words: readonly string[]): ShellChannel {
-  const child = spawn(program, words, { stdio: 'pipe', detached: true })
+/** Starts `ssh` with the given arguments and wraps its standard streams as a channel. */
+function channelOf(program: string, args: readonly string[]): ShellChannel {
+  const child = spawn(program, args, { stdio: 'pipe', detached: true })
   child.stdin.on('error', () => undefined)
   const stream = Duplex.from({ readable: child.stdout, writable: child.stdin })
   stream.on('error', () => undefined)
   child.once('error', () => stream.destroy())
-  // Not before what it said is read.
+  // Destroy the stream only after pending output has been read.
   child.once('close', () => setImmediate(() => stream.destroy()))
   stream.once('close', () => {
     if (child.exitCode === null && child.signalCode === null) child.kill()
@@ -243,10 +250,10 @@ function readLog(file: string): string {
   }
 }
 
-/** What `ssh -v` says about the host's key: a certificate counts by its own key. */
+/** Extracts the host key from the output of `ssh -v`. For a certificate, returns the underlying key. */
 export function parseLog(text: string): { readonly hostKey?: string } {
-  const [, type, print] = /^debug1: Server host key: (\S+) (\S+)\r?$/m.exec(text) ?? []
-  return type === undefined || print === undefined
+  const [, type, fingerprint] = /^debug1: Server host key: (\S+) (\S+)\r?$/m.exec(text) ?? []
+  return type === undefined || fingerprint === undefined
     ? {}
-    : { hostKey: `${type.replace(/-cert-v01@openssh\.com$/, '')} ${print}` }
+    : { hostKey: `${type.replace(/-cert-v01@openssh\.com$/, '')} ${fingerprint}` }
 }

@@ -3,51 +3,49 @@ import type { Host, HostName } from '../../plan/step.ts'
 import type { Pins } from './pins.ts'
 import type { ReadSshConfig } from './sshConfig.ts'
 
-/** What a playbook may leave to OpenSSH's configuration. */
+/** A setting that the playbook may omit, so that OpenSSH's configuration supplies the value. */
 export type LeftOpen = 'user' | 'port'
 
-/** What `connectSsh` has to know beyond the host itself. */
 export interface SshOptions {
-  /** What makes the connections: ssh2 in this process (default), or this machine's `ssh`. */
+  /** The SSH client: the built-in ssh2 library (default) or the system's `ssh` program. */
   readonly transport?: 'ssh2' | 'openssh'
-  /** Which `ssh` that is, and a configuration in place of the user's and the system's. For tests. */
+  /** For tests: the path of the `ssh` program, and a configuration file that replaces the default files. */
   readonly openssh?: { readonly program?: string; readonly file?: string }
-  /** Keys that hosts must show, besides being on file. */
+  /** Host keys recorded earlier. A host must present its pinned key in addition to matching known_hosts. */
   readonly pins?: Pins
   /**
-   * Files in OpenSSH's known_hosts form, tried in order; `~/` is the home folder. New keys go to the first.
-   * Absent: as OpenSSH's configuration says, else `~/.ssh/known_hosts`.
+   * Paths of known_hosts files. New keys are appended to the first file. Defaults to the files from OpenSSH's
+   * configuration, or else `~/.ssh/known_hosts`.
    */
   readonly knownHostsFiles?: readonly string[]
-  /** More lines in the same form, from elsewhere than a file. */
+  /** Additional known_hosts lines, passed as text. */
   readonly knownHosts?: string
   /**
-   * `strict`: a host whose key is not on file is refused. `accept-new`: its key is put on file; a changed key is still refused.
-   * Absent: as OpenSSH's configuration says, else strict.
+   * `strict` rejects unknown hosts. `accept-new` records their keys but still rejects changed keys. Defaults to
+   * OpenSSH's configuration, or else `strict`.
    */
   readonly hostKeys?: 'strict' | 'accept-new'
-  /** For each of: TCP connection, SSH banner and key exchange, authentication. */
+  /** Timeout for each phase of connecting: TCP connection, key exchange and authentication. */
   readonly connectTimeoutSeconds: number
-  /** How long a lost connection is tried again before a host counts as lost. Default 60. */
+  /** How long to keep reconnecting after a lost connection. Defaults to 60. */
   readonly reconnectSeconds?: number
-  /** Finds a host by name: `host.jump` names another one. */
+  /** Looks up a host by name, to resolve jump hosts. */
   readonly host: (name: HostName) => Host | undefined
-  /** OpenSSH's configuration. Absent: there is none to honour. */
+  /** Reads OpenSSH's configuration. If absent, that configuration is ignored. */
   readonly config?: ReadSshConfig
-  /** What of each host the playbook does not say, so that the configuration may. */
+  /** For each host, the settings that the playbook omits and OpenSSH's configuration may supply. */
   readonly open?: { readonly [host: HostName]: readonly LeftOpen[] }
-  /** Variables for all that runs on hosts, whatever a login has set there. */
+  /** Environment variables for all remote commands. These override the login environment. */
   readonly env?: { readonly [name: string]: string }
-  /** Resolves `{secret: 'env:NAME'}` and the like. Called only when a password is needed. */
+  /** Resolves a secret reference such as `env:NAME`. Called only when a password is needed. */
   readonly secret: (reference: string) => string | Promise<string>
-  /** Asks for the passphrase of an encrypted private key, once for each file. Undefined: none to be had. */
+  /** Asks for the passphrase of an encrypted private key, once per file. */
   readonly passphrase?: (identityFile: string) => Promise<string | undefined>
-  /** Path of the agent's socket. Default: as the configuration says, else SSH_AUTH_SOCK. `false`: no agent. */
+  /** Path of the ssh-agent socket, or false for no agent. Defaults to OpenSSH's configuration, or else SSH_AUTH_SOCK. */
   readonly agent?: string | false
-  /** Private keys (text) to try in place of the agent and the files in ~/.ssh. Used where a host has no `identityFile`. */
+  /** Private keys, as text, that replace the agent and ~/.ssh for hosts without an `identityFile`. */
   readonly privateKeys?: readonly string[]
-  /** Default: the user's home folder. */
   readonly home?: string
-  /** Opens the TCP connection. Default: net.connect without Nagle's delay. For tests and proxies. */
+  /** Replaces `net.connect`, for tests and proxies. */
   readonly dial?: (address: string, port: number) => Socket
 }

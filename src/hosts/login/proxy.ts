@@ -1,28 +1,28 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { Duplex } from 'node:stream'
 
-/** A program that is the connection: its standard input and output. */
+/** A running ProxyCommand whose stdin and stdout carry the SSH connection. */
 export interface Proxy {
   readonly stream: Duplex
-  /** How the program ended, or undefined when it did not end within a second. Its last words are part of it. */
+  /** Returns the exit status and stderr of the command, or undefined if the command still runs after one second. */
   failure(): Promise<string | undefined>
 }
 
 const SAID_CHARS = 1000
 
-/** Starts a ProxyCommand as ssh does: by the user's shell, which gives way to it. Ended, with its group, when the stream is. */
+/** Starts a ProxyCommand through the user's shell, as OpenSSH does. Closing the stream kills the command. */
 export function startProxy(command: string, env: NodeJS.ProcessEnv = process.env): Proxy {
   const shell = env['SHELL']?.startsWith('/') === true ? env['SHELL'] : '/bin/sh'
-  // A group of its own: it can be ended with all it started, and a Ctrl-C at the terminal does not reach it.
+  // A separate process group can be killed as a whole and does not receive Ctrl-C from the terminal.
   const child = spawn(shell, ['-c', `exec ${command}`], { stdio: 'pipe', detached: true, env })
-  let said = ''
-  child.stderr.on('data', (chunk: Buffer) => (said = (said + chunk.toString('utf8')).slice(-SAID_CHARS)))
+  let stderr = ''
+  child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString('utf8')).slice(-SAID_CHARS)))
   const ended = new Promise<string>(resolve => {
     child.once('error', error => {
       resolve(error.message)
     })
     child.once('close', (code, signal) => {
-      resolve(`it ended with ${signal ?? String(code)}${said.trim() === '' ? '' : `: ${said.trim()}`}`)
+      resolve(`it ended with ${signal ?? String(code)}${stderr.trim() === '' ? '' : `: ${stderr.trim()}`}`)
     })
   })
   child.stdin.on('error', () => undefined)
@@ -35,10 +35,10 @@ export function startProxy(command: string, env: NodeJS.ProcessEnv = process.env
     stream,
     failure: async () => {
       let timer: NodeJS.Timeout | undefined
-      const late = new Promise<undefined>(resolve => (timer = setTimeout(resolve, 1000, undefined)))
-      const how = await Promise.race([ended, late])
+      const timeout = new Promise<undefined>(resolve => (timer = setTimeout(resolve, 1000, undefined)))
+      const description = await Promise.race([ended, timeout])
       clearTimeout(timer)
-      return how
+      return description
     },
   }
 }
@@ -48,6 +48,6 @@ function end(child: ChildProcess): void {
   try {
     process.kill(-child.pid, 'SIGTERM')
   } catch {
-    // It has just ended by itself.
+    // The process has already exited.
   }
 }

@@ -1,76 +1,74 @@
 import { Unreachable } from '../session.ts'
 import type { Distrust } from './trust.ts'
 
-/** The server hung up before it said a word: sshd's MaxStartups does that at random. Safe to try again. */
+/** The server closed the connection before its SSH banner, as sshd does above MaxStartups. Safe to retry. */
 export class TurnedAway extends Unreachable {}
 
-/** How far a connection came: its TCP connection, the SSH greeting and key exchange, the login, all. */
+/** The phases of connecting, in order: TCP connection, banner and key exchange, authentication, ready. */
 export type Phase = 'connect' | 'banner' | 'auth' | 'ready'
 
-/** What an error has to say besides the cause: who was asked, and what was tried. */
+/** The state of a connection attempt, used to build error messages. */
 export interface Asked {
   readonly host: string
-  /** 'm1 (root@192.0.2.1:22)' */
+  /** The host as shown in messages, such as 'm1 (root@192.0.2.1:22)'. */
   readonly where: string
   readonly phase: Phase
   readonly connectTimeoutSeconds: number
   readonly distrust?: Distrust | undefined
   readonly tried: readonly string[]
   readonly offered: readonly string[]
-  /** The server took one of them, and wants another one besides. */
+  /** True if the server accepted one authentication method and requires a second. */
   readonly wantsMore?: boolean
-  /** Keys that could not be used, each with its reason. */
+  /** Keys that could not be used, each with the reason. */
   readonly unusable: readonly string[]
-  /** What the server said before its greeting, or in its place. */
+  /** The first bytes that the server sent. */
   readonly greeting?: string
 }
 
-/** No answer within the time of a phase. */
 export function tookTooLong({ host, where, phase, connectTimeoutSeconds }: Asked): Unreachable {
   const after = `within ${String(connectTimeoutSeconds)} s`
-  const [what, help] =
+  const [reason, help] =
     phase === 'connect'
       ? [`no TCP connection ${after}`, HELP.connect]
       : phase === 'banner'
         ? [`connected, but the SSH server did not finish its greeting ${after}`, HELP.banner]
         : [`the login did not end ${after}`, HELP.slowLogin]
-  return new Unreachable(host, 'timeout', `${where}: ${what}`, help)
+  return new Unreachable(host, 'timeout', `${where}: ${reason}`, help)
 }
 
-/** What an error of the connection means, by how far it came. */
+/** Converts a connection error into a message with advice, depending on the phase in which the error occurred. */
 export function explain(
   error: Error & { readonly level?: string; readonly code?: string | number },
-  asked: Asked,
+  attempt: Asked,
 ): Unreachable {
-  const { host, where, phase, distrust } = asked
+  const { host, where, phase, distrust } = attempt
   if (distrust !== undefined)
     return new Unreachable(host, 'hostkey', `${where}: ${distrust.message}`, distrust.help)
   if (
     error.level === 'client-authentication' ||
     (phase === 'auth' && /authentication/i.test(error.message))
   ) {
-    return loginRefused(asked, error.level === 'client-authentication' ? '' : error.message)
+    return loginRefused(attempt, error.level === 'client-authentication' ? '' : error.message)
   }
   if (phase === 'connect') {
     const why = CONNECT_ERRORS[String(error.code)] ?? error.message
     return new Unreachable(host, 'connect', `${where}: no connection: ${why}`, HELP.connect)
   }
   if (phase === 'auth') {
-    const what = `the connection broke during the login: ${error.message}`
-    return new Unreachable(host, 'connect', `${where}: ${what}`, HELP.brokenLogin)
+    const reason = `the connection broke during the login: ${error.message}`
+    return new Unreachable(host, 'connect', `${where}: ${reason}`, HELP.brokenLogin)
   }
   if (/no matching/i.test(error.message))
     return new Unreachable(host, 'connect', `${where}: no SSH connection: ${error.message}`, HELP.algorithms)
   if (
-    isDroppedAtOnce(asked.greeting) ||
+    isDroppedAtOnce(attempt.greeting) ||
     /before handshake/.test(error.message) ||
     error.code === 'ECONNRESET'
   )
-    return hungUp(host, where, asked.greeting)
+    return hungUp(host, where, attempt.greeting)
   return new Unreachable(host, 'connect', `${where}: no SSH connection: ${error.message}`, HELP.banner)
 }
 
-/** The server said no to every way to log in. */
 export function loginRefused(
   {
     host,
@@ -80,12 +78,12 @@ export function loginRefused(
     wantsMore,
     unusable,
   }: Pick<Asked, 'host' | 'where' | 'tried' | 'offered' | 'wantsMore' | 'unusable'>,
-  said: string,
+  serverText: string,
 ): Unreachable {
   const ways = tried.length === 0 ? 'there was nothing to log in with' : `tried ${tried.join(', ')}`
   const takes = offered.length === 0 ? '' : `; the server takes ${offered.join(', ')}`
   const notes = unusable.length === 0 ? '' : `; not usable: ${unusable.join('; ')}`
-  const why = said === '' ? '' : ` (${said})`
+  const why = serverText === '' ? '' : ` (${serverText})`
   if (wantsMore === true)
     return new Unreachable(
       host,
@@ -101,21 +99,20 @@ export function loginRefused(
   )
 }
 
-/** The server hung up before its greeting. @param said what it, or the log of `ssh`, said instead */
-export function hungUp(host: string, where: string, said?: string): TurnedAway {
-  return isDroppedAtOnce(said)
+export function hungUp(host: string, where: string, serverText?: string): TurnedAway {
+  return isDroppedAtOnce(serverText)
     ? new TurnedAway(host, 'connect', `${where}: the server says "Not allowed at this time"`, HELP.penalty)
     : new TurnedAway(host, 'connect', `${where}: the server hung up before its greeting`, HELP.turnedAway)
 }
 
-/** OpenSSH from 9.8 on says so in place of a greeting (sshd.c, drop_connection). */
-function isDroppedAtOnce(said = ''): boolean {
-  return said.includes('Not allowed at this time')
+/** OpenSSH 9.8 and later send this text instead of a banner when dropping a connection (sshd.c, drop_connection). */
+function isDroppedAtOnce(serverText = ''): boolean {
+  return serverText.includes('Not allowed at this time')
 }
 
 const CONNECT_ERRORS: { readonly [code: string]: string } = {
   ECONNREFUSED: 'nothing listens there (connection refused)',
-  // macOS 15 says the same where the terminal may not use the local network.
+  // macOS 15 also reports EHOSTUNREACH if the terminal lacks permission to use the local network.
   EHOSTUNREACH:
     process.platform === 'darwin'
       ? 'no route to the host, or macOS keeps this terminal from the local network (System Settings, Privacy & Security, Local Network)'
@@ -126,7 +123,6 @@ const CONNECT_ERRORS: { readonly [code: string]: string } = {
   ETIMEDOUT: 'no answer',
 }
 
-/** What to do next, by what went wrong. */
 export const HELP = {
   connect:
     'Check the address and port in the playbook, that the host is up, and that no firewall is in between.',

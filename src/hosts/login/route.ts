@@ -5,25 +5,25 @@ import type { SshOptions } from './options.ts'
 import { Unreachable } from '../session.ts'
 import { expandTokens, NoConfig, type SshConfig } from './sshConfig.ts'
 
-/** Everything about how one host is reached, decided: the playbook first, then OpenSSH's configuration, then our defaults. */
+/** The resolved SSH settings of one host. The playbook overrides OpenSSH's configuration, which overrides defaults. */
 export interface Route {
   readonly address: string
   readonly port: number
   readonly user: string
-  /** What the host is called in known_hosts: its address and port, or its HostKeyAlias (with 22, so that the name stands alone). */
+  /** The address and port to look up in known_hosts. A HostKeyAlias is paired with port 22. */
   readonly known: { readonly address: string; readonly port: number }
   readonly knownHostsFiles: readonly string[]
   readonly hostKeys: 'strict' | 'accept-new'
-  /** Keys by file, in order. `wanted`: the playbook names it, so it is the only one. */
+  /** Private key files in the order to try. `wanted` is true for a key that the playbook names. */
   readonly identities: readonly { readonly file: string; readonly wanted: boolean }[]
-  /** The agent's other keys are not offered. */
+  /** True if the agent may offer only the keys listed in `identities`. */
   readonly identitiesOnly: boolean
   readonly agent: string | undefined
-  /** Absent: straight. `jump` hops stand in the order they are passed. */
+  /** The ProxyCommand or the jump hosts, in connection order. Absent for a direct connection. */
   readonly proxy?: { readonly command: string } | { readonly hops: readonly Hop[] }
   readonly family?: 4 | 6
   readonly bindAddress?: string
-  /** What else could have been used to log in, each with the reason why it is not. */
+  /** Configured keys and certificates that cannot be used, each with the reason. */
   readonly unusable: readonly string[]
 }
 
@@ -33,23 +33,23 @@ export interface Hop {
   readonly port?: number
 }
 
-/** What a transport that cannot do something tells people to do. */
+/** Advice for features that only the system's `ssh` supports. */
 export const USE_OPENSSH = 'set ssh.transport: openssh'
 
 const DEFAULT_KEYS = ['~/.ssh/id_ed25519', '~/.ssh/id_ecdsa', '~/.ssh/id_rsa']
 
-/** @throws Unreachable where the configuration cannot be read, or says what ssh2 cannot follow and must not ignore */
+/** @throws Unreachable if OpenSSH's configuration is unreadable or has settings that ssh2 does not support */
 export async function routeTo(host: Host, options: SshOptions, home: string): Promise<Route> {
-  const given = bare(host.address)
-  const open = options.open?.[host.name] ?? []
+  const hostAddress = bare(host.address)
+  const unsetFields = options.open?.[host.name] ?? []
   const config = await configOf(host, options)
   if (config !== undefined) refuseBeyond(host, config)
-  const address = config?.hostname ?? given
-  const user = (open.includes('user') ? config?.user : undefined) ?? host.user
-  const port = (open.includes('port') ? config?.port : undefined) ?? host.port
-  // %k is the alias, else the name as it was asked for: ssh_config(5), TOKENS.
-  const keyName = config?.hostKeyAlias ?? given
-  const tokens = { asked: given, hostname: address, port, user, home, keyName }
+  const address = config?.hostname ?? hostAddress
+  const user = (unsetFields.includes('user') ? config?.user : undefined) ?? host.user
+  const port = (unsetFields.includes('port') ? config?.port : undefined) ?? host.port
+  // The %k token expands to HostKeyAlias, or else to the original host name. See TOKENS in ssh_config(5).
+  const keyName = config?.hostKeyAlias ?? hostAddress
+  const tokens = { asked: hostAddress, hostname: address, port, user, home, keyName }
   const unusable: string[] = []
   const expand = (text: string): string[] => {
     const expanded = expandTokens(text, tokens)
@@ -88,44 +88,41 @@ export async function routeTo(host: Host, options: SshOptions, home: string): Pr
   }
 }
 
-/** What OpenSSH's configuration says, being told what the playbook says. @throws Unreachable where it cannot be read */
 export async function configOf(host: Host, options: SshOptions): Promise<SshConfig | undefined> {
-  const given = bare(host.address)
-  const open = options.open?.[host.name] ?? []
+  const hostAddress = bare(host.address)
+  const unsetFields = options.open?.[host.name] ?? []
   try {
-    return await options.config?.(given, {
-      user: open.includes('user') ? undefined : host.user,
-      port: open.includes('port') ? undefined : host.port,
+    return await options.config?.(hostAddress, {
+      user: unsetFields.includes('user') ? undefined : host.user,
+      port: unsetFields.includes('port') ? undefined : host.port,
     })
   } catch (error) {
     if (!(error instanceof NoConfig)) throw error
     throw new Unreachable(
       host.name,
       'connect',
-      `${host.name}: OpenSSH's configuration for ${given} cannot be read: ${error.message}`,
-      configHelp(error.message) ?? `Make "ssh -G ${given}" work on this machine.`,
+      `${host.name}: OpenSSH's configuration for ${hostAddress} cannot be read: ${error.message}`,
+      configHelp(error.message) ?? `Make "ssh -G ${hostAddress}" work on this machine.`,
     )
   }
 }
 
-/** The address without the brackets of IPv6. */
 function bare(address: string): string {
   return address.replace(/^\[(.*)\]$/, '$1')
 }
 
-/** `~/` as the home folder. */
 export function inHome(file: string, home: string): string {
   return file.startsWith('~/') ? join(home, file.slice(2)) : file
 }
 
 function refuseBeyond(host: Host, config: SshConfig): void {
-  // A KnownHostsCommand can only add keys: without it more is refused, never less.
-  const beyond = config.beyond.filter(setting => !setting.startsWith('KnownHostsCommand'))
-  if (beyond.length === 0) return
+  // Ignoring KnownHostsCommand is safe, because that setting can only add trusted keys.
+  const unsupported = config.beyond.filter(setting => !setting.startsWith('KnownHostsCommand'))
+  if (unsupported.length === 0) return
   throw new Unreachable(
     host.name,
     'connect',
-    `${host.name}: OpenSSH's configuration says "${beyond.join('", "')}" for ${config.asked}, which this transport cannot follow and must not ignore`,
+    `${host.name}: OpenSSH's configuration says "${unsupported.join('", "')}" for ${config.asked}, which this transport cannot follow and must not ignore`,
     `In the playbook, ${USE_OPENSSH}.`,
   )
 }
@@ -142,11 +139,11 @@ function agentOf(
   }
   if (options.agent === false) return undefined
   if (options.agent !== undefined) return options.agent
-  const wish = config?.identityAgent
-  if (wish === 'none') return undefined
-  if (wish === undefined || wish === 'SSH_AUTH_SOCK') return fromEnv('SSH_AUTH_SOCK')
-  if (/^\$\w+$/.test(wish)) return fromEnv(wish.slice(1))
-  const [path] = expand(wish)
+  const configured = config?.identityAgent
+  if (configured === 'none') return undefined
+  if (configured === undefined || configured === 'SSH_AUTH_SOCK') return fromEnv('SSH_AUTH_SOCK')
+  if (/^\$\w+$/.test(configured)) return fromEnv(configured.slice(1))
+  const [path] = expand(configured)
   return path === undefined ? undefined : inHome(path, home)
 }
 
@@ -155,24 +152,26 @@ function proxyOf(
   config: SshConfig | undefined,
   tokens: Parameters<typeof expandTokens>[1],
 ): Route['proxy'] {
-  // The playbook's jump is an answer of its own.
+  // A jump host in the playbook overrides any proxy in OpenSSH's configuration.
   if (config === undefined || host.jump !== undefined) return undefined
   if (config.proxyJump !== undefined) return { hops: config.proxyJump.split(',').map(parseHop) }
   if (config.proxyCommand === undefined) return undefined
-  const odd = [tokens.asked, tokens.hostname, tokens.user].find(word => !/^[\w.:%@][\w.:%@-]*$/.test(word))
-  const command = odd === undefined ? expandTokens(config.proxyCommand, tokens) : undefined
+  const unsafeValue = [tokens.asked, tokens.hostname, tokens.user].find(
+    word => !/^[\w.:%@][\w.:%@-]*$/.test(word),
+  )
+  const command = unsafeValue === undefined ? expandTokens(config.proxyCommand, tokens) : undefined
   if (command !== undefined) return { command }
   throw new Unreachable(
     host.name,
     'connect',
-    odd === undefined
+    unsafeValue === undefined
       ? `${host.name}: a token in ProxyCommand "${config.proxyCommand}" is not known here`
-      : `${host.name}: ${JSON.stringify(odd)} will not be put into the shell line of a ProxyCommand`,
-    odd === undefined ? `In the playbook, ${USE_OPENSSH}.` : 'Give the host a plain name and user.',
+      : `${host.name}: ${JSON.stringify(unsafeValue)} will not be put into the shell line of a ProxyCommand`,
+    unsafeValue === undefined ? `In the playbook, ${USE_OPENSSH}.` : 'Give the host a plain name and user.',
   )
 }
 
-/** `[user@]host[:port]` or an ssh:// URI, as ProxyJump takes them. */
+/** Parses one ProxyJump entry: `[user@]host[:port]` or an ssh:// URI. */
 export function parseHop(text: string): Hop {
   const plain = text
     .trim()

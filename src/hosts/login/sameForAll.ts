@@ -2,9 +2,8 @@ import { readFileSync } from 'node:fs'
 import { isIPv4 } from 'node:net'
 
 /**
- * Whether OpenSSH's configuration says the same of every host, so that one answer of `ssh -G` is that of all. Only where it is plain:
- * no `Match`, no `Host` but `*`, no names changed, no proxies, no tokens but in ControlPath, which is nothing to us.
- * @param log what `ssh -v -G` said: it names each file that it read
+ * True if OpenSSH's configuration is the same for every host, so that one `ssh -G` result can be reused.
+ * @param log the output of `ssh -v -G`, which lists the configuration files that were read
  */
 export function isSameForAll(log: string): boolean {
   const files = [...log.matchAll(/^debug1: Reading configuration data (.+?)\r?$/gm)].map(([, file]) => file)
@@ -15,7 +14,7 @@ export function isSameForAll(log: string): boolean {
   }
 }
 
-/** Names that `ssh` takes as they are written. */
+/** True for host names that `ssh` uses unchanged, without normalizing them. */
 export function isPlainName(host: string): boolean {
   return /^[\d.]+$/.test(host) ? isIPv4(host) : /^[a-z0-9][a-z0-9.-]*$/.test(host)
 }
@@ -34,7 +33,7 @@ function isOfAll(line: string): boolean {
     case 'match':
     case 'hostname':
     case 'canonicalizehostname':
-    // `ssh` does not go through a host to reach that same host.
+    // Proxy settings differ per host, because `ssh` does not use a host as its own proxy.
     case 'proxyjump':
     case 'proxycommand':
       return false

@@ -16,40 +16,33 @@ import { trustFiles } from './trust.ts'
 import { configOf, type Hop, type Route, routeTo } from './route.ts'
 
 /**
- * Ways to hosts over SSH: one connection a host, shared by all its sessions and re-used until the last of them is closed; made
- * again when it is lost. Host keys are always verified, and before anything secret is sent.
- *
- * ```ts
- * const connect = connectSsh({ ...topology.ssh, host: (name) => topology.hosts[name], secret: resolveSecret })
- * const session = await connect(topology.hosts['m1'])          // throws Unreachable: connect, timeout, hostkey, auth
- * const [exit] = await session.probe([{ argv: ['uname', '-r'], env: {} }], { timeoutMs: 10_000 })
- * await session.close()                                        // the last session of a host drops the connection
- * ```
- * A sudo that is refused shows at the first request (Unreachable 'sudo').
+ * Creates the function that opens SSH sessions. All sessions of a host share one connection, which is re-established
+ * when lost and closed with the last session. The host key is verified before any secret is sent. A sudo failure
+ * surfaces on the first request.
  */
 export function connectSsh(options: SshOptions): Connect {
   const home = options.home ?? sshHome(process.env)
   const links = new Map<string, { readonly link: Link; users: number }>()
-  const gate = gates()
+  const limitHandshakes = gates()
   const trust = trustFiles(options.knownHosts)
   let room: Room | undefined
 
-  /** @param via the hosts and hops on the way so far, so that a circle is seen */
+  /** @param via the hosts already on the jump chain, used to detect cycles */
   const acquire = (target: Target, via: readonly string[]): Taken => {
     let entry = links.get(target.key)
     if (entry === undefined) {
       const { host } = target
       const config = target.open === undefined ? options : { ...options, open: { [host.name]: target.open } }
-      let before: Taken | undefined
-      let way: Route | undefined
-      const byMaster = async (): Promise<Connection> => {
+      let jumpLink: Taken | undefined
+      let route: Route | undefined
+      const connectWithOpenSsh = async (): Promise<Connection> => {
         room ??= privateRoom()
         const next = host.jump === undefined ? undefined : beforeOf(target, undefined, via, options)
-        if (next !== undefined) before ??= acquire(next, [...via, target.key])
-        const through = await before?.link.connection()
+        if (next !== undefined) jumpLink ??= acquire(next, [...via, target.key])
+        const through = await jumpLink?.link.connection()
         const ssh = await configOf(host, options)
         const made = room
-        return gate(next === undefined ? host.address : `through ${next.host.name}`, () =>
+        return limitHandshakes(next === undefined ? host.address : `through ${next.host.name}`, () =>
           openMaster(host, options, {
             room: made,
             home,
@@ -59,24 +52,24 @@ export function connectSsh(options: SshOptions): Connect {
         )
       }
       const connect = async (): Promise<Connection> => {
-        if (options.transport === 'openssh') return byMaster()
-        // Loading it takes as long as asking `ssh` about a host, which another process does meanwhile.
+        if (options.transport === 'openssh') return connectWithOpenSsh()
+        // Start loading ssh2 now, while `ssh -G` runs in another process.
         void import('ssh2').catch(() => undefined)
-        way ??= await routeTo(host, config, home)
-        const { proxy, ...found } = way
+        route ??= await routeTo(host, config, home)
+        const { proxy, ...found } = route
         const decided: Route = found
         const next = beforeOf(target, proxy, via, options)
-        const name = next?.host.name ?? way.address
+        const name = next?.host.name ?? route.address
         if (next !== undefined) {
-          before ??= acquire(next, [...via, target.key])
-          // Not within the gate: those who wait for a jump would keep it from connecting.
-          await before.link.connection()
+          jumpLink ??= acquire(next, [...via, target.key])
+          // Connect to the jump host before taking a handshake slot. Otherwise waiting hosts could occupy all slots.
+          await jumpLink.link.connection()
         }
-        return gate(next === undefined ? name : `through ${name}`, () =>
+        return limitHandshakes(next === undefined ? name : `through ${name}`, () =>
           connectOnce(host, decided, config, async () => {
             const common = { trust, home, isPassed: via.length > 0 }
-            if (before !== undefined)
-              return { ...common, through: await throughJump(host, decided, name, before.link, options) }
+            if (jumpLink !== undefined)
+              return { ...common, through: await throughJump(host, decided, name, jumpLink.link, options) }
             const command = proxy !== undefined && 'command' in proxy ? proxy.command : undefined
             return { ...common, ...(command !== undefined && { proxy: startProxy(command) }) }
           }),
@@ -84,11 +77,11 @@ export function connectSsh(options: SshOptions): Connect {
       }
       const link = createLink(host.name, connect, {
         reconnectSeconds: options.reconnectSeconds ?? 60,
-        refused: said => noShell({ ...host, user: way?.user ?? host.user }, said),
+        refused: output => noShell({ ...host, user: route?.user ?? host.user }, output),
       })
       const close = async (): Promise<void> => {
         await link.close()
-        await before?.release()
+        await jumpLink?.release()
         if (links.size > 0) return
         room?.end()
         room = undefined
@@ -129,17 +122,17 @@ interface Taken {
   readonly release: () => void | Promise<void>
 }
 
-/** A host of the playbook, or a hop that OpenSSH's configuration names. */
+/** A host of the playbook, or a jump host from OpenSSH's configuration. */
 interface Target {
   readonly key: string
   readonly host: Host
-  /** Of a hop: what its name leaves to the configuration. */
+  /** For a jump host: the settings that its ProxyJump entry omits. */
   readonly open?: readonly LeftOpen[]
-  /** Of a hop: those before it, in place of what the configuration says of it. */
+  /** For a jump host: the preceding jump hosts, which override its own proxy configuration. */
   readonly hops?: readonly Hop[]
 }
 
-/** What has to be passed first, if anything. */
+/** Returns the jump host through which the target is reached, or undefined for a direct connection. */
 function beforeOf(
   target: Target,
   proxy: Route['proxy'],
@@ -153,10 +146,10 @@ function beforeOf(
   const hops = target.hops ?? (proxy !== undefined && 'hops' in proxy ? proxy.hops : [])
   const last = hops.at(-1)
   if (last === undefined) return undefined
-  const shown = hops
+  const text = hops
     .map(({ user, address, port }) => `${user ?? ''}@${address}:${String(port ?? '')}`)
     .join(',')
-  const key = `ProxyJump ${shown}`
+  const key = `ProxyJump ${text}`
   if (via.includes(key)) throw circle(target.host.name, [...via, target.key, key])
   const earlier = hops.slice(0, -1)
   return {
@@ -173,7 +166,7 @@ function beforeOf(
       ...(last.user === undefined ? ['user' as const] : []),
       ...(last.port === undefined ? ['port' as const] : []),
     ],
-    // The first hop is reached as its own configuration says, the others through those before them: as ssh -J does.
+    // As with `ssh -J`, the first jump host uses its own configuration and later jump hosts use the preceding hops.
     ...(earlier.length > 0 && { hops: earlier }),
   }
 }
@@ -194,27 +187,27 @@ function jumpOf(host: Host, via: readonly string[], options: SshOptions): Host {
 }
 
 function circle(host: string, via: readonly string[]): Unreachable {
-  const shown = `the jump hosts go in a circle: ${via.join(' through ')}`
-  return new Unreachable(host, 'connect', shown, 'Take one "jump" (or ProxyJump) away.')
+  const text = `the jump hosts go in a circle: ${via.join(' through ')}`
+  return new Unreachable(host, 'connect', text, 'Take one "jump" (or ProxyJump) away.')
 }
 
 async function throughJump(
   host: Host,
-  way: Route,
+  route: Route,
   jumpName: string,
   jump: Link,
   { connectTimeoutSeconds: seconds }: SshOptions,
 ): Promise<Duplex> {
   const connection = await jump.connection()
-  const opening = connection.forward(way.address, way.port)
+  const opening = connection.forward(route.address, route.port)
   let timer: NodeJS.Timeout | undefined
-  // The jump host itself would try for two minutes.
-  const late = new Promise<undefined>(resolve => (timer = setTimeout(resolve, seconds * 1000, undefined)))
+  // Use a timeout here, because the jump host would keep trying for two minutes.
+  const timeout = new Promise<undefined>(resolve => (timer = setTimeout(resolve, seconds * 1000, undefined)))
   try {
-    const stream = await Promise.race([opening, late])
+    const stream = await Promise.race([opening, timeout])
     if (stream !== undefined) return stream
     opening.then(
-      useless => useless.destroy(),
+      lateStream => lateStream.destroy(),
       () => undefined,
     )
     throw new Error(`no answer within ${String(seconds)} s`)
@@ -222,7 +215,7 @@ async function throughJump(
     throw new Unreachable(
       host.name,
       'connect',
-      `${host.name}: ${jumpName} could not connect to ${way.address}:${String(way.port)}: ${error instanceof Error ? error.message : String(error)}`,
+      `${host.name}: ${jumpName} could not connect to ${route.address}:${String(route.port)}: ${error instanceof Error ? error.message : String(error)}`,
       `Check the address as ${jumpName} sees it, and that its SSH server allows forwarding (AllowTcpForwarding).`,
     )
   } finally {
@@ -230,13 +223,13 @@ async function throughJump(
   }
 }
 
-function noShell(host: Host, said: string): Unreachable {
-  // sudo never refuses without a word: that is a start-up file that ends the shell, or a forced command.
-  if (host.sudo !== 'no' && /sudo/i.test(said)) return refused(host, said)
+function noShell(host: Host, output: string): Unreachable {
+  // sudo always prints a message when it refuses. Without that message, the cause is a login script or forced command.
+  if (host.sudo !== 'no' && /sudo/i.test(output)) return refused(host, output)
   return new Unreachable(
     host.name,
     'connect',
-    `${host.name}: the login works, but the host does not start "sh"${said === '' ? '' : `: ${said}`}`,
+    `${host.name}: the login works, but the host does not start "sh"${output === '' ? '' : `: ${output}`}`,
     `Check the login shell of ${host.user} there, what its start-up files do (an "exit" in .bashrc), whether the password has expired, whether the home folder hangs (a file server that is off), and a forced command in authorized_keys.`,
   )
 }

@@ -4,45 +4,44 @@ import { hostname, networkInterfaces } from 'node:os'
 import { isPlainName, isSameForAll } from './sameForAll.ts'
 import { localUser } from './localUser.ts'
 
-/** What OpenSSH's configuration says of one host, as `ssh -G` prints it: the part of it that ssh2 can be told. */
+/** The settings from `ssh -G` for one host that the ssh2 transport understands. */
 export interface SshConfig {
-  /** The name that was asked for. */
+  /** The host name that was passed to `ssh -G`. */
   readonly asked: string
-  /** The name or address to connect to (HostName, or the name itself). */
   readonly hostname: string
-  /** Undefined where the configuration names none: `ssh` would take the local user. */
+  /** Undefined if the configuration sets no User. */
   readonly user?: string
   readonly port: number
-  /** In the order they are tried; tokens such as %h still in them, see `expandTokens`. */
+  /** Key files in the order to try. Tokens such as %h are not expanded yet. */
   readonly identityFiles: readonly string[]
   readonly identitiesOnly: boolean
   readonly certificateFiles: readonly string[]
-  /** A path, 'none', 'SSH_AUTH_SOCK' or '$VARIABLE'. */
+  /** The agent's socket path, 'none', 'SSH_AUTH_SOCK' or '$VARIABLE'. */
   readonly identityAgent?: string
-  /** `[user@]host[:port]` separated by commas. */
+  /** Comma-separated jump hosts, each as `[user@]host[:port]`. */
   readonly proxyJump?: string
   readonly proxyCommand?: string
   readonly userKnownHostsFiles: readonly string[]
   readonly globalKnownHostsFiles: readonly string[]
   readonly hostKeyAlias?: string
-  /** `ask` and `yes` are strict; `no` still refuses a changed key here, so that it means the same as `accept-new`. */
+  /** StrictHostKeyChecking: `yes` and `ask` map to 'strict'; `no` and `accept-new` map to 'accept-new'. */
   readonly hostKeys: 'strict' | 'accept-new'
   readonly family?: 4 | 6
   readonly bindAddress?: string
-  /** Settings that change whom we trust or how we get there, and that only the system's ssh can follow, as `Name value`. */
+  /** Security or routing settings that only the system's `ssh` supports, each as `Name value`. */
   readonly beyond: readonly string[]
 }
 
-/** What the playbook says of the host: it goes in, so that `Match user` and %p mean the same as for `ssh`. */
+/** The user and port from the playbook. Passed to `ssh -G` so that `Match user` and %p work. */
 export interface Said {
   readonly user?: string | undefined
   readonly port?: number | undefined
 }
 
-/** Undefined: there is no `ssh` on this machine, or none that runs for this user id. @throws NoConfig */
-export type ReadSshConfig = (host: string, said: Said) => Promise<SshConfig | undefined>
+/** Resolves to undefined if `ssh` is not installed or cannot run as this user. @throws SshConfigError */
+export type ReadSshConfig = (host: string, settings: Said) => Promise<SshConfig | undefined>
 
-/** `ssh -G` refused: its own words say the file and the line. */
+/** `ssh -G` failed. The message is the error output of `ssh`, with file and line. */
 export class NoConfig extends Error {
   override readonly name = 'NoConfig'
 }
@@ -52,33 +51,31 @@ interface Output {
   readonly err: string
 }
 
-/** What was read for one host. */
 interface Read {
   readonly config: SshConfig
-  /** The configuration says the same of every other. */
-  readonly isOfAll: boolean
+  /** True if the configuration is the same for every host. */
+  readonly appliesToAll: boolean
 }
 
 const LIMIT_MS = 10_000
 const AT_ONCE = 4
 
 /**
- * Asks the system's `ssh` what it would do: exact Host, Match and Include semantics, whatever its version. One call a host,
- * remembered; at most four at once; each is given ten seconds (a `Match exec` may run commands). Where the configuration tells no
- * host from another, one call is enough for all.
- * @param options.file in place of the user's and the system's files, as with `ssh -F`
+ * Reads OpenSSH's configuration by running `ssh -G`, so that Host, Match and Include behave exactly as in `ssh`.
+ * Results are cached, and shared between hosts if the configuration is the same for all.
+ * @param options.file replaces the default configuration files, like `ssh -F`
  */
 export function sshConfigReader(
   options: {
     readonly program?: string
     readonly file?: string
     readonly me?: string
-    /** Told once why the configuration counts for nothing. */
+    /** Called once, with the reason, if OpenSSH's configuration has to be ignored. */
     readonly warn?: (text: string) => void
   } = {},
 ): ReadSshConfig {
-  const known = new Map<string, Promise<SshConfig | undefined>>()
-  const firsts = new Map<string, Promise<Read | undefined>>()
+  const cache = new Map<string, Promise<SshConfig | undefined>>()
+  const firstReads = new Map<string, Promise<Read | undefined>>()
   const program = options.program ?? 'ssh'
   const me = options.me ?? localUser()
   const from = options.file === undefined ? [] : ['-F', options.file]
@@ -92,7 +89,7 @@ export function sshConfigReader(
     try {
       return await output(program, args)
     } catch (error) {
-      // `ssh` does nothing for a user id without an account, which is what OpenShift gives to containers.
+      // `ssh` refuses to run under a user id without an account, which is common in OpenShift containers.
       if (!(error instanceof NoConfig) || !/no user exists|you don't exist/i.test(error.message)) throw error
       if (!isWarned) options.warn?.(`OpenSSH's configuration is not used: ${error.message}`)
       isWarned = true
@@ -110,42 +107,43 @@ export function sshConfigReader(
     const answer = await ask(['-v', ...from, ...words, '-G', '--', host])
     if (answer === undefined) return undefined
     const { user: shown, ...config } = parseSshConfig(answer.out, host)
-    // `ssh -G` shows the local user both when the configuration names it and when it names nobody. Only the first is a wish.
-    const named = user ?? (shown === me && !(await namesUser(host)) ? undefined : shown)
+    // `ssh -G` prints the local user name even if no User is configured, so check whether User is really set.
+    const named = user ?? (shown === me && !(await isUserConfigured(host)) ? undefined : shown)
     return {
       config: { ...config, ...(named !== undefined && { user: named }) },
-      isOfAll: isPlainName(host) && isSameForAll(answer.err),
+      appliesToAll: isPlainName(host) && isSameForAll(answer.err),
     }
   }
-  const readOrShare = async (host: string, said: Said): Promise<SshConfig | undefined> => {
-    const key = JSON.stringify([said.user, said.port])
-    const first = firsts.get(key)
+  const readOrShare = async (host: string, settings: Said): Promise<SshConfig | undefined> => {
+    const key = JSON.stringify([settings.user, settings.port])
+    const first = firstReads.get(key)
     if (first === undefined) {
-      const mine = read(host, said)
-      firsts.set(key, mine)
-      return (await mine)?.config
+      const reading = read(host, settings)
+      firstReads.set(key, reading)
+      return (await reading)?.config
     }
     const other = await first.catch(() => undefined)
-    if (other?.isOfAll === true && isPlainName(host)) return { ...other.config, asked: host, hostname: host }
-    return (await read(host, said))?.config
+    if (other?.appliesToAll === true && isPlainName(host))
+      return { ...other.config, asked: host, hostname: host }
+    return (await read(host, settings))?.config
   }
-  const namesUser = async (host: string): Promise<boolean> => {
+  const isUserConfigured = async (host: string): Promise<boolean> => {
     if (me === 'root') return true
     const files = options.file === undefined ? ['~/.ssh/config', '/etc/ssh/ssh_config'] : [options.file]
-    const nobody = 'runbook-nobody'
-    const text = [...files.map(file => `Include "${file}"`), 'Host *', `User ${nobody}`].join('\n')
+    const placeholderUser = 'runbook-nobody'
+    const text = [...files.map(file => `Include "${file}"`), 'Host *', `User ${placeholderUser}`].join('\n')
     const asked = await outputWith(program, text, host)
-    return parseSshConfig(asked?.out ?? '', host).user !== nobody
+    return parseSshConfig(asked?.out ?? '', host).user !== placeholderUser
   }
-  return (host, said) => {
-    const key = JSON.stringify([host, said.user, said.port])
-    let found = known.get(key)
-    if (found === undefined) known.set(key, (found = readOrShare(host, said)))
+  return (host, settings) => {
+    const key = JSON.stringify([host, settings.user, settings.port])
+    let found = cache.get(key)
+    if (found === undefined) cache.set(key, (found = readOrShare(host, settings)))
     return found
   }
 }
 
-/** Runs `ssh -G` on a configuration of our own. It comes by a pipe: here may be no folder that can be written to. */
+/** Runs `ssh -G` on the given configuration text. Uses a pipe because there may be no writable folder. */
 function outputWith(program: string, text: string, host: string): Promise<Output | undefined> {
   const line = 'printf "%s\\n" "$1" | "$2" -F /dev/stdin -G -- "$3"'
   return output('sh', ['-c', line, 'runbook-ssh', text, program, host])
@@ -159,15 +157,15 @@ function output(program: string, args: readonly string[]): Promise<Output | unde
       else if (error.killed === true)
         reject(new NoConfig(`"${program} -G" gave no answer within ${LIMIT_MS / 1000} s`))
       else {
-        const said = err.split('\n').filter(line => line.trim() !== '' && !line.startsWith('debug1: '))
-        reject(new NoConfig(said.slice(-3).join('; ') || error.message))
+        const errorLines = err.split('\n').filter(line => line.trim() !== '' && !line.startsWith('debug1: '))
+        reject(new NoConfig(errorLines.slice(-3).join('; ') || error.message))
       }
     })
     child.stdin?.end()
   })
 }
 
-/** Reads what `ssh -G` prints: one `name value` a line, names in small letters. What it does not know it leaves out. */
+/** Parses the `name value` lines that `ssh -G` prints. Unknown settings are ignored. */
 export function parseSshConfig(text: string, asked: string): SshConfig {
   const all = new Map<string, string[]>()
   for (const line of text.split('\n')) {
@@ -180,42 +178,44 @@ export function parseSshConfig(text: string, asked: string): SshConfig {
     if (values === undefined) all.set(name, [value])
     else values.push(value)
   }
-  const one = (name: string): string | undefined => {
+  const firstValue = (name: string): string | undefined => {
     const value = all.get(name)?.[0]
     return value === 'none' ? undefined : value
   }
-  // Files stand on one line without quotes: what begins like no path goes on with the one before, as '/home/a user/.ssh/known_hosts'.
+  // Paths are unquoted and may contain spaces, so split only where the next word starts like a path.
   const files = (name: string): string[] =>
     (all.get(name) ?? []).flatMap(value => value.split(/ +(?=[/~%$]|none$)/)).filter(file => file !== 'none')
-  const port = Number(one('port') ?? 22)
-  const strict = one('stricthostkeychecking') ?? 'ask'
-  const family = one('addressfamily')
-  const boundTo = one('bindinterface')
+  const port = Number(firstValue('port') ?? 22)
+  const strict = firstValue('stricthostkeychecking') ?? 'ask'
+  const family = firstValue('addressfamily')
+  const boundTo = firstValue('bindinterface')
   const bound = boundTo === undefined ? undefined : addressOf(boundTo, family === 'inet6' ? 'IPv6' : 'IPv4')
   const beyond = [
     ...(boundTo !== undefined && bound === undefined ? [`BindInterface ${boundTo}`] : []),
     ...['revokedhostkeys', 'knownhostscommand'].flatMap(name => {
-      const value = one(name)
+      const value = firstValue(name)
       return value === undefined ? [] : [`${SPELT[name] ?? name} ${value}`]
     }),
-    ...(one('proxyusefdpass') === 'yes' && one('proxycommand') !== undefined ? ['ProxyUseFdpass yes'] : []),
+    ...(firstValue('proxyusefdpass') === 'yes' && firstValue('proxycommand') !== undefined
+      ? ['ProxyUseFdpass yes']
+      : []),
   ]
   const optional = {
-    user: one('user'),
-    // 'none' is a wish of its own here: no agent.
+    user: firstValue('user'),
+    // Keep the value 'none' here, because it disables the agent.
     identityAgent: all.get('identityagent')?.[0],
-    proxyJump: one('proxyjump'),
-    proxyCommand: one('proxycommand'),
-    hostKeyAlias: one('hostkeyalias'),
+    proxyJump: firstValue('proxyjump'),
+    proxyCommand: firstValue('proxycommand'),
+    hostKeyAlias: firstValue('hostkeyalias'),
     family: family === 'inet' ? (4 as const) : family === 'inet6' ? (6 as const) : undefined,
-    bindAddress: one('bindaddress') ?? bound,
+    bindAddress: firstValue('bindaddress') ?? bound,
   }
   return {
     asked,
-    hostname: one('hostname') ?? asked,
+    hostname: firstValue('hostname') ?? asked,
     port: Number.isInteger(port) && port > 0 && port < 65_536 ? port : 22,
     identityFiles: all.get('identityfile')?.filter(file => file !== 'none') ?? [],
-    identitiesOnly: one('identitiesonly') === 'yes',
+    identitiesOnly: firstValue('identitiesonly') === 'yes',
     certificateFiles: all.get('certificatefile')?.filter(file => file !== 'none') ?? [],
     userKnownHostsFiles: files('userknownhostsfile'),
     globalKnownHostsFiles: files('globalknownhostsfile'),
@@ -227,9 +227,8 @@ export function parseSshConfig(text: string, asked: string): SshConfig {
   }
 }
 
-/** Undefined: no such interface here, or none of its addresses is of that family. */
 function addressOf(name: string, family: 'IPv4' | 'IPv6'): string | undefined {
-  return networkInterfaces()[name]?.find(one => one.family === family)?.address
+  return networkInterfaces()[name]?.find(entry => entry.family === family)?.address
 }
 
 const SPELT: { readonly [name: string]: string } = {
@@ -237,7 +236,6 @@ const SPELT: { readonly [name: string]: string } = {
   knownhostscommand: 'KnownHostsCommand',
 }
 
-/** Whom and where a way leads, for tokens. */
 export interface TokenValues {
   readonly asked: string
   readonly hostname: string
@@ -247,7 +245,7 @@ export interface TokenValues {
   readonly keyName: string
 }
 
-/** Puts in OpenSSH's tokens (ssh_config(5), TOKENS). Undefined: one that we do not know. */
+/** Expands tokens such as %h (see TOKENS in ssh_config(5)). Returns undefined if a token is unknown. */
 export function expandTokens(text: string, at: TokenValues): string | undefined {
   const local = hostname()
   const values: { readonly [token: string]: string } = {

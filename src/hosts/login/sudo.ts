@@ -6,9 +6,8 @@ const PROMPT = 'runbook-sudo-password:'
 const READY = 'runbook-sudo-ready'
 
 /**
- * The command of a channel: a plain `sh` that reads its script from the channel, as the user or as root. The words mean the same
- * to sh, bash, fish and csh. With a password sudo is asked for a prompt we can recognise, so that the password is sent only when
- * sudo wants it and a wrong one costs one attempt, not three.
+ * Returns the command that starts `sh` on a channel, with sudo if configured. Valid in sh, bash, fish and csh. The
+ * custom sudo prompt ensures that the password is sent only on request, and only once.
  */
 export function bootCommand(sudo: Host['sudo']): string {
   if (sudo === 'no') return 'exec sh'
@@ -16,14 +15,14 @@ export function bootCommand(sudo: Host['sudo']): string {
   return `exec sudo -H -S -p ${PROMPT} sh -c 'echo ${READY};exec sh'`
 }
 
-/** The prompt and the greeting, for the twin's server. */
+/** Exported so that the simulated SSH server can imitate sudo. */
 export const SUDO_WORDS = { prompt: PROMPT, ready: READY }
 
-/** Enough for a name service that is down and for a tap on a telephone. Some sudo wait for ever. */
+/** Allows for slow DNS or a second-factor confirmation. Some sudo setups would wait forever. */
 const LIMIT_MS = 60_000
 
 /**
- * Answers sudo's question for the password, if it comes; done when the shell is there. Without a password there is nothing to wait for.
+ * Sends the password when sudo prompts, and resolves once the shell has started.
  * @throws Unreachable ('sudo'), ShellLost
  */
 export function becomeRoot(
@@ -36,7 +35,7 @@ export function becomeRoot(
   return new Promise((resolve, reject) => {
     let out = ''
     let err = ''
-    let asked = 0
+    let promptCount = 0
     const onOut = (chunk: Buffer): void => {
       out += chunk.toString('latin1')
       if (out.includes(`${READY}\n`)) settle(resolve)
@@ -45,8 +44,8 @@ export function becomeRoot(
       err += chunk.toString('utf8')
       while (err.includes(PROMPT)) {
         err = err.replace(PROMPT, '')
-        asked += 1
-        if (asked === 1) channel.write(`${password}\n`)
+        promptCount += 1
+        if (promptCount === 1) channel.write(`${password}\n`)
         else
           settle(() => {
             reject(refused(host, 'sudo refused the password'))
@@ -56,7 +55,7 @@ export function becomeRoot(
     const onClose = (): void => {
       settle(() => {
         reject(
-          asked > 0 || /sudo/.test(err)
+          promptCount > 0 || /sudo/.test(err)
             ? refused(host, err.trim())
             : new ShellLost(false, (out + err).trim()),
         )
@@ -64,17 +63,17 @@ export function becomeRoot(
     }
     const timer = setTimeout(() => {
       const last = err.trim() === '' ? 'it said nothing' : `its last words: ${err.trim().slice(-200)}`
-      const what = `sudo came to no end within ${String(limitMs / 1000)} s (${last}); it may ask for something else than the password, or wait for a name service`
+      const reason = `sudo came to no end within ${String(limitMs / 1000)} s (${last}); it may ask for something else than the password, or wait for a name service`
       settle(() => {
-        reject(refused(host, what))
+        reject(refused(host, reason))
       })
     }, limitMs)
-    const settle = (how: () => void): void => {
+    const settle = (finish: () => void): void => {
       clearTimeout(timer)
       channel.removeListener('data', onOut)
       channel.stderr.removeListener('data', onErr)
       channel.removeListener('close', onClose)
-      how()
+      finish()
     }
     channel.on('data', onOut)
     channel.stderr.on('data', onErr)
@@ -82,12 +81,11 @@ export function becomeRoot(
   })
 }
 
-/** What sudo said, as an error. */
-export function refused(host: Host, said: string): Unreachable {
+export function refused(host: Host, reason: string): Unreachable {
   return new Unreachable(
     host.name,
     'sudo',
-    `${host.name}: ${host.user} cannot become root: ${said === '' ? 'sudo ended without a word' : said}`,
+    `${host.name}: ${host.user} cannot become root: ${reason === '' ? 'sudo ended without a word' : reason}`,
     `Check "sudo" of this host in the playbook (none, nopasswd, or password with "sudoPassword") and what "sudo -l -U ${host.user}" says there.`,
   )
 }

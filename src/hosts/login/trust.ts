@@ -13,45 +13,41 @@ import {
 } from './knownHosts.ts'
 import { type Route, USE_OPENSSH } from './route.ts'
 
-/** Why a host key was not trusted, and what to do about it. */
 export interface Distrust {
   readonly message: string
   readonly help: string
 }
 
-/** The keys on file, kept up to date with those accepted during the run. */
+/** The known_hosts entries, including keys accepted during this run. */
 export interface Trust {
-  /** Undefined when the key may be trusted. A new one is put on file where the way says so. */
-  check(way: Route, key: Uint8Array): Distrust | undefined
-  /** Host key algorithms to ask for first. */
-  algorithms(way: Route): string[]
+  /** Returns undefined if the key is trusted. With `accept-new`, records an unknown key and trusts it. */
+  check(route: Route, key: Uint8Array): Distrust | undefined
+  /** Returns the host key algorithms to request first. */
+  algorithms(route: Route): string[]
 }
 
-/**
- * Reads each file once. A file that is not there is empty; one that cannot be read is an error, at the first host that needs it.
- * @param given more lines, from elsewhere than a file
- */
-export function trustFiles(given = ''): Trust {
-  const lines = new Map<string, KnownHost[]>([['', parseKnownHosts(given, 'given')]])
+/** Reads each known_hosts file once, on first use. A missing file counts as empty; an unreadable file throws. */
+export function trustFiles(extraLines = ''): Trust {
+  const lines = new Map<string, KnownHost[]>([['', parseKnownHosts(extraLines, 'given')]])
   const read = (file: string): KnownHost[] => {
     let known = lines.get(file)
     if (known === undefined) lines.set(file, (known = parseKnownHosts(readIfThere(file), file)))
     return known
   }
-  const knownTo = (way: Route): KnownHost[] => ['', ...way.knownHostsFiles].flatMap(read)
+  const linesOfRoute = (route: Route): KnownHost[] => ['', ...route.knownHostsFiles].flatMap(read)
 
   return {
-    algorithms: way => algorithmsFor(knownTo(way), way.known.address, way.known.port),
-    check(way, key) {
-      const { address, port } = way.known
-      const known = knownTo(way)
-      const first = way.knownHostsFiles[0]
+    algorithms: route => algorithmsFor(linesOfRoute(route), route.known.address, route.known.port),
+    check(route, key) {
+      const { address, port } = route.known
+      const known = linesOfRoute(route)
+      const first = route.knownHostsFiles[0]
       const verdict = judge(known, address, port, key)
       if (verdict.ok) return undefined
       const name = hostName(address, port)
-      // ssh-keyscan knows of no HostKeyAlias.
-      const renamed = name === hostName(way.address, way.port) ? '' : ` | sed 's/^[^ ]*/${name}/'`
-      const scan = `ssh-keyscan -p ${String(way.port)} ${way.address}${renamed}`
+      // ssh-keyscan ignores HostKeyAlias, so the suggested command rewrites the host name with sed.
+      const renamed = name === hostName(route.address, route.port) ? '' : ` | sed 's/^[^ ]*/${name}/'`
+      const scan = `ssh-keyscan -p ${String(route.port)} ${route.address}${renamed}`
       const shown = `${keyType(key)} ${fingerprint(key)}`
       const places =
         verdict.why === 'unknown'
@@ -76,7 +72,7 @@ export function trustFiles(given = ''): Trust {
         case 'unknown':
           break
       }
-      if (way.hostKeys !== 'accept-new') {
+      if (route.hostKeys !== 'accept-new') {
         return {
           message: `the host key of ${name} is not on file: it shows ${shown}`,
           help: `Compare the fingerprint on the host's console, then: ${scan} >> ${first ?? '~/.ssh/known_hosts'}. Or set ssh.hostKeys: accept-new.`,
@@ -112,7 +108,7 @@ function readIfThere(file: string): string {
   }
 }
 
-/** One write in append mode, in the file's own encoding: lines of several processes do not mix. */
+/** Appends in the file's existing encoding. A single write keeps lines of concurrent processes from interleaving. */
 function append(file: string, line: string): void {
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
   const text = readIfThere(file)

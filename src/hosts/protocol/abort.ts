@@ -2,11 +2,11 @@ import type { Line, Session } from '../session.ts'
 import { jobFolder } from './calls.ts'
 
 /**
- * The host's half, a script of its own so that it works beside a run whose shells are all busy. Words: JOB AUDIT-LINE WORDS. Looks first: a
- * job that has ended is left as it is. The mark `aborted` is put down before the first signal, and makes the exit that follows count as
- * nobody's answer (hosts/agent). The command's process group gets TERM and ten seconds, then KILL; under systemd the whole unit. The job's own
- * supervisor stays, notes the end and takes the time limit away. A command that was sent ahead has no `pid` and no group of its own: the watcher of its
- * shell sees the mark and does the same (batch.ts).
+ * Aborts a job on the host. Arguments: job folder, audit line, message.
+ * 1. Leaves a finished job alone.
+ * 2. Writes the `aborted` marker, so that the job's exit code is not taken as a real result.
+ * 3. Sends TERM to the process group, then KILL after ten seconds. Under systemd, also kills the unit.
+ * A batched command has no process group of its own. Its shell's watcher sees the marker and kills the command.
  */
 const SCRIPT = `if [ "$(id -u)" = 0 ]; then home=/var/lib/runbook log=/var/log/runbook; else home=$HOME/.runbook log=$HOME/.runbook; fi
 dir=$home/jobs/$1
@@ -48,39 +48,39 @@ if [ -d /run/systemd/system ]; then
 fi
 echo aborted`
 
-/** How a session says that a job was not begun. */
 const NOT_STARTED = 126
 
-/** Long enough for TERM, ten seconds and KILL. */
+/** Leaves enough time for SIGTERM, the ten-second grace period and SIGKILL. */
 const LIMIT_MS = 60_000
 
 /**
- * What became of it. 'aborted': its process group was ended by us, and how far it had got nobody knows. 'ended': it had ended by itself, with
- * this code. 'gone': it was not at work any more and left no code. 'unknown': the host knows no such job.
+ * The result of aborting a job:
+ * - aborted: the job was killed, and its progress is unknown.
+ * - ended: the job had already exited with `code`.
+ * - gone: the job was no longer running and left no exit code.
+ * - unknown: the host has no such job.
  */
 export type Aborted =
   | { readonly state: 'aborted' | 'gone' | 'unknown' }
   | { readonly state: 'ended'; readonly code: number }
 
 /**
- * Ends the process group of a job that is at work.
- * @param by a name that is new, since a host begins no name twice
- * @param said what the job's output and the audit log are told
- * @returns undefined where nobody saw what came of it
- * @throws Unreachable
+ * Kills the process group of a running job. Returns undefined if the outcome is unknown.
+ * @param abortJobName an unused job name for the abort command itself
+ * @param notes the entry for the audit log and the message for the job's output
  */
 export async function abortJob(
   session: Session,
   job: string,
-  by: string,
-  said: { readonly audit: object; readonly words: string },
+  abortJobName: string,
+  notes: { readonly audit: object; readonly words: string },
 ): Promise<Aborted | undefined> {
   const line: Line = {
-    argv: ['sh', '-c', SCRIPT, 'runbook-abort', jobFolder(job), JSON.stringify(said.audit), said.words],
+    argv: ['sh', '-c', SCRIPT, 'runbook-abort', jobFolder(job), JSON.stringify(notes.audit), notes.words],
     env: {},
   }
-  let end = await session.exec(line, { job: by, timeoutMs: LIMIT_MS, onLine: () => undefined })
-  // The command may be what filled the disk, so that nothing can be noted there of another one: a question needs no room.
+  let end = await session.exec(line, { job: abortJobName, timeoutMs: LIMIT_MS, onLine: () => undefined })
+  // Starting a job fails on a full disk. Retry as a probe, which needs no disk space.
   if (end.code === NOT_STARTED) [end = end] = await session.probe([line], { timeoutMs: LIMIT_MS })
   const { code, stdout } = end
   const [, state, ended] = /^(aborted|gone|unknown|ended)(?: (\d+))?$/m.exec(stdout) ?? []
@@ -90,16 +90,13 @@ export async function abortJob(
     : { state: state as Exclude<Aborted['state'], 'ended'> }
 }
 
-/** Whoever creates `sup` starts the job (hosts/agent), and here nobody does. */
+/** A job starts only if its launcher can create the file `sup`, so creating that file first blocks the job. */
 const CALL_OFF = `home=/var/lib/runbook
 [ "$(id -u)" = 0 ] || home=$HOME/.runbook
 set -C
 true >"$home/jobs/$1/sup"`
 
-/**
- * Keeps a job that was sent from ever beginning. False where it has begun, or nobody can say.
- * @throws Unreachable
- */
+/** Prevents a submitted job from starting. Returns false if the job has started or the outcome is unknown. */
 export async function callOff(session: Pick<Session, 'probe'>, job: string): Promise<boolean> {
   const line = { argv: ['sh', '-c', CALL_OFF, 'runbook-call-off', jobFolder(job)], env: {} }
   const [exit] = await session.probe([line], { timeoutMs: 10_000 })

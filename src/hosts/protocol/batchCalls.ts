@@ -2,21 +2,17 @@ import { pathLookOf } from '../../plan/pathLook.ts'
 import { type BatchCheck, type BatchEffect, type BatchStep, CHECK_SECONDS } from './batch.ts'
 import type { Line } from '../session.ts'
 
-/** What a look is for: it is to hold before, it may hold before, it is to hold afterwards. */
+/** The purpose of a check: a precondition, the goal before the effects, or the goal after the effects. */
 export type Role = 'needs' | 'goal' | 'after'
 
-/**
- * The calls of a batch, in the order of `batchCalls`. None has an answer of its own: the host tells in its words, one after another,
- * how the steps go.
- */
+/** The remote calls that make up a batch. The host answers with a stream of progress events, not once per call. */
 export type BatchCall =
-  /** A batch begins; folders for the jobs of these names are made. */
+  /** Starts a batch and creates the folders for the named jobs. */
   | { readonly call: 'batch'; readonly names: readonly string[] }
-  /** The next step begins. */
   | { readonly call: 'step' }
-  /** Whether anything is at the path: the shell sees it by itself. */
+  /** Checks whether a path exists, without starting a process. */
   | { readonly call: 'there'; readonly role: Role; readonly path: string }
-  /** What lies at the path, and for a file the digest of its text. Where nothing does, the shell sees it by itself. */
+  /** Checks the metadata of a path and, for a file, its checksum. */
   | {
       readonly call: 'see'
       readonly role: Role
@@ -25,7 +21,7 @@ export type BatchCall =
       readonly known: readonly [string, string]
       readonly path: string
     }
-  /** Seconds 0: no time limit. */
+  /** Runs a check command. `seconds: 0` means no timeout. */
   | {
       readonly call: 'glance'
       readonly role: Role
@@ -34,17 +30,18 @@ export type BatchCall =
       readonly known: readonly [string, string]
       readonly line: Line
     }
-  /** All has been looked at: effects follow, or there is nothing to do. `always`: no goal tells whether there is. */
+  /** Ends the initial checks of a step. With `always`, the effects run unconditionally. */
   | { readonly call: 'act'; readonly always?: true }
   | { readonly call: 'effect'; readonly name: string; readonly seconds: number; readonly line: Line }
   | { readonly call: 'put'; readonly path: string; readonly mode: string; readonly bytes: Uint8Array }
   | { readonly call: 'over' }
 
 /**
- * What a host tells of a batch, each step in its turn:
- * - `there`, `seen CODE`: a goal's look that holds; after `seen` its output, and after `noted` the first line of its errors.
- * - `already`; or `begun`, then for each effect `out` and `err` with what it said, and `ended STATE [CODE]` (states as of a job), then `done`.
- * - `halt look|goal`: the last word. `fenced`: so is this, the host is not ours any more. `unable`: so is this, the host cannot do batches.
+ * The progress events that a host prints during a batch:
+ * - `there`, `seen CODE`: a goal check passed. Stdout follows `seen`; the first line of stderr follows `noted`.
+ * - `already`: the step had nothing to do.
+ * - `begun`, then `out`, `err` and `ended STATE [CODE]` for each effect, then `done`.
+ * - `halt look|goal`, `fenced`, `unable`: the batch stopped (failed check, lost lease, or batches unsupported).
  */
 export type BatchWord =
   | 'there'
@@ -60,30 +57,33 @@ export type BatchWord =
   | 'fenced'
   | 'unable'
 
-/** The calls of these steps. @param soon names of jobs that will be wanted after them: their folders are made along with these */
-export function batchCalls(steps: readonly BatchStep[], soon: readonly string[] = []): readonly BatchCall[] {
+export function batchCalls(
+  steps: readonly BatchStep[],
+  upcomingJobs: readonly string[] = [],
+): readonly BatchCall[] {
   const names = steps.flatMap(({ effects }) =>
     effects.flatMap(effect => ('job' in effect ? [effect.job] : [])),
   )
   return [
-    { call: 'batch', names: [...names, ...soon] },
+    { call: 'batch', names: [...names, ...upcomingJobs] },
     ...steps.flatMap(({ needs, goal, effects }): readonly BatchCall[] => [
       { call: 'step' },
-      ...needs.map(look => lookCall('needs', look)),
-      ...goal.map(look => lookCall('goal', look)),
+      ...needs.map(check => lookCall('needs', check)),
+      ...goal.map(check => lookCall('goal', check)),
       { call: 'act', ...(goal.length === 0 && { always: true }) },
       ...effects.map(effectCall),
-      ...goal.map(look => lookCall('after', look)),
+      ...goal.map(check => lookCall('after', check)),
     ]),
     { call: 'over' },
   ]
 }
 
 function lookCall(role: Role, { line, check }: BatchCheck): BatchCall {
-  const asked = pathLookOf(line.argv)
-  if (asked?.asks === 'there') return { call: 'there', role, path: asked.path }
+  const pathQuery = pathLookOf(line.argv)
+  if (pathQuery?.asks === 'there') return { call: 'there', role, path: pathQuery.path }
   const { holds, known } = check
-  if (asked !== undefined) return { call: 'see', role, asks: asked.asks, holds, known, path: asked.path }
+  if (pathQuery !== undefined)
+    return { call: 'see', role, asks: pathQuery.asks, holds, known, path: pathQuery.path }
   return { call: 'glance', role, seconds: check.quick ? 0 : CHECK_SECONDS, holds, known, line }
 }
 

@@ -6,7 +6,7 @@ import { ShellLost, type Sink } from './shell.ts'
 import { BLOCK_BYTES, type Call, fenceCalls } from './calls.ts'
 import type { Exit } from '../../plan/fact.ts'
 
-/** The part of a session that carries big files, a piece a message, so that a lost line costs one piece. */
+/** Returns the session methods that transfer large files in chunks, so a lost connection repeats only one chunk. */
 export function bigFiles(link: Link, host: string): Required<Pick<Session, 'read' | 'take'>> {
   return {
     read: (path, from, blocks) => read(link, path, from, blocks),

@@ -6,25 +6,24 @@ import { quote } from '../../plan/quote.ts'
 import type { Line, Source } from '../session.ts'
 
 /**
- * The messages to a host: lines of calls to the functions of hosts/agent, each `{ name word word; }`. A line that the network cut
- * short has no closing brace, so the shell finds a syntax error and runs nothing: half a command is never run. Being regular,
- * the same text can be read back without a shell (the twin does).
+ * A call to one of the shell functions in hosts/agent, sent as the line `{ name arg arg; }`. A truncated line lacks the
+ * closing brace, so the shell never runs half a command.
  */
 export type Call =
   | BatchCall
-  /** `env`: variables for all that runs there, whatever the login has set. */
+  /** Starts the session. `env` overrides the login environment for all commands. */
   | { readonly call: 'hello'; readonly nonce: string; readonly env?: Line['env'] }
   | { readonly call: 'probe'; readonly id: number; readonly seconds: number; readonly line: Line }
-  /** What lies at these paths, and the digests of the files among those that `files` says (pathAnswers.ts). */
+  /** Fetches the metadata of many paths, and checksums for some, in one call. */
   | {
       readonly call: 'paths'
       readonly id: number
       readonly seconds: number
-      /** So many of the paths, from the first on, are asked for digests, too. */
+      /** Number of paths, counted from the start of the list, that also need a checksum. */
       readonly files: number
       readonly paths: readonly string[]
     }
-  /** Starts the job unless the host knows the name. */
+  /** Starts a job, unless the host already has a job with this name. */
   | {
       readonly call: 'job'
       readonly id: number
@@ -32,7 +31,7 @@ export type Call =
       readonly seconds: number
       readonly line: Line
     }
-  /** Sends the job's output from these offsets on, looking again after each delay (seconds), until it has ended. */
+  /** Streams a job's output from the given byte offsets, polling after each delay (in seconds) until the job ends. */
   | {
       readonly call: 'follow'
       readonly id: number
@@ -44,15 +43,15 @@ export type Call =
   | { readonly call: 'open'; readonly id: number; readonly path: string; readonly mode: string }
   | { readonly call: 'data'; readonly bytes: Uint8Array }
   | { readonly call: 'close'; readonly id: number; readonly size: number }
-  /** Further functions of the host's half (hosts/agent). */
+  /** Defines additional shell functions on the host. */
   | { readonly call: 'more'; readonly text: string }
-  /** What follows in this message may begin only under this lease (lease.ts). */
+  /** Makes the following calls of the message conditional on this lease. */
   | { readonly call: 'fence'; readonly epoch: number; readonly nonce: string }
   | { readonly call: 'lease'; readonly id: number; readonly act: LeaseAct }
-  /** The last lines of the host's audit log. */
+  /** Fetches the last lines of the host's audit log. */
   | { readonly call: 'audit'; readonly id: number; readonly lines: number }
   | { readonly call: 'keep'; readonly id: number; readonly act: KeepAct }
-  /** A piece of a big file, raw on standard output: `blocks` blocks of BLOCK_BYTES from the `from`th on. */
+  /** Prints `blocks` blocks of a file to stdout, starting at block `from`. */
   | {
       readonly call: 'read'
       readonly id: number
@@ -60,7 +59,7 @@ export type Call =
       readonly from: number
       readonly blocks: number
     }
-  /** The file ends after `from` blocks, then come these bytes: raw on standard input, once the host has said that it begins. */
+  /** Truncates a file after `from` blocks and appends `bytes`, which are sent unescaped on stdin. */
   | {
       readonly call: 'take'
       readonly id: number
@@ -70,18 +69,17 @@ export type Call =
       readonly bytes: Uint8Array | Source
     }
 
-/** How many bytes of content one `data` call carries. */
+/** Maximum number of content bytes in one `data` call. */
 export const DATA_BYTES = 16_384
 
-/** Pieces of big files begin at a multiple of this. */
+/** Block size for chunked file transfers. Chunks start at multiples of this size. */
 export const BLOCK_BYTES = 65_536
 
-/** What stands before the effects of a message that may begin only under a lease. */
 export function fenceCalls(fence: Fence | undefined): Call[] {
   return fence === undefined ? [] : [{ call: 'fence', ...fence }]
 }
 
-/** @throws RangeError when a word holds NUL, an environment name is not one, or there is no command */
+/** @throws RangeError if an argument contains NUL, a variable name is invalid, or the command is empty */
 export function encode(call: Call): string {
   const name = nameOf(call)
   return `{ rb_${name} ${words(call).map(quote).join(' ')}; }\n`
@@ -150,26 +148,26 @@ function words(call: Call): string[] {
   }
 }
 
-function leaseWords(act: LeaseAct): string[] {
-  switch (act.verb) {
+function leaseWords(action: LeaseAct): string[] {
+  switch (action.verb) {
     case 'look':
       return []
     case 'take':
-      return [String(act.over), nonceWord(act.nonce), oneLine(act.record), oneLine(act.audit)]
+      return [String(action.over), nonceWord(action.nonce), oneLine(action.record), oneLine(action.audit)]
     case 'beat':
-      return [String(act.epoch)]
+      return [String(action.epoch)]
     case 'end':
-      return [String(act.epoch), '-', oneLine(act.record), oneLine(act.audit)]
+      return [String(action.epoch), '-', oneLine(action.record), oneLine(action.audit)]
   }
 }
 
-function keepWords(act: KeepAct): string[] {
-  if (act.verb === 'list') return ['-']
-  if (!/^[A-Za-z0-9][A-Za-z0-9._-]*\/[a-z]+\.[a-z]+$/.test(act.path))
-    throw new RangeError(`not the name of a file that a run keeps: ${JSON.stringify(act.path)}`)
-  if (act.verb === 'new') return [act.path]
-  const bytes = act.verb === 'put' ? [escapeBytes(act.bytes), String(act.bytes.length)] : []
-  return [act.path, String(act.offset), ...bytes]
+function keepWords(action: KeepAct): string[] {
+  if (action.verb === 'list') return ['-']
+  if (!/^[A-Za-z0-9][A-Za-z0-9._-]*\/[a-z]+\.[a-z]+$/.test(action.path))
+    throw new RangeError(`not the name of a file that a run keeps: ${JSON.stringify(action.path)}`)
+  if (action.verb === 'new') return [action.path]
+  const bytes = action.verb === 'put' ? [escapeBytes(action.bytes), String(action.bytes.length)] : []
+  return [action.path, String(action.offset), ...bytes]
 }
 
 function nonceWord(nonce: string): string {
@@ -201,10 +199,10 @@ function lineWords(line: Line): string[] {
   ]
 }
 
-/** Longer names end in a digest: files may have names of 255 bytes, and a unit of systemd has more in its own. */
+/** Longer names are shortened with a hash, because file names and systemd unit names are limited to 255 bytes. */
 const FOLDER_CHARS = 200
 
-/** A name that is one folder's name and nothing else, the same for the same job, different for different ones. */
+/** Converts a job name into a unique, safe folder name. */
 export function jobFolder(name: string): string {
   const safe = name
     .replaceAll(/[^A-Za-z0-9._@-]/gu, char => encodeURIComponent(char).replace(/^[^%]$/, hex))
@@ -218,7 +216,7 @@ function hex(char: string): string {
   return `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`
 }
 
-/** Bytes for `printf %b`: printable ASCII stands for itself, all else (and the backslash) as octal. */
+/** Escapes bytes for `printf %b`. Backslashes and non-printable bytes become octal escapes. */
 export function escapeBytes(bytes: Uint8Array): string {
   let text = ''
   let plainFrom = 0
@@ -232,7 +230,6 @@ export function escapeBytes(bytes: Uint8Array): string {
   return text + latin.toString('latin1', plainFrom)
 }
 
-/** Undoes `escapeBytes`. */
 export function unescapeBytes(text: string): Uint8Array {
   const plain = text.replaceAll(/\\0([0-7]{3})/g, (_, octal: string) =>
     String.fromCharCode(Number.parseInt(octal, 8)),

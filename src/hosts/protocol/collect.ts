@@ -1,15 +1,14 @@
-/** How much of one stream of one command is kept. */
 export const KEPT_BYTES = 4 * 1024 * 1024
 
 export interface Collected {
   add(bytes: Uint8Array): void
-  /** How many bytes came, kept or not. */
+  /** Total number of bytes received, including dropped bytes. */
   size(): number
-  /** As UTF-8, invalid bytes replaced; the middle of an output that is too long is left out, with a note in its place. */
+  /** Returns the output as UTF-8. If the output was too long, a note replaces the middle. */
   text(): string
 }
 
-/** Keeps the first and the last half of `limit` bytes. */
+/** Buffers output up to `limit` bytes, keeping the beginning and the end. */
 export function collector(limit = KEPT_BYTES): Collected {
   const half = Math.floor(limit / 2)
   const head: Uint8Array[] = []
@@ -49,8 +48,8 @@ function decode(bytes: Uint8Array): string {
 }
 
 /**
- * Gives lines on, without their ends, as soon as they are whole; `end` gives on what is left. Never in pieces, since nobody knows half a
- * secret again: a line of more than `limit` bytes is left out, with a note in its place.
+ * Calls `onLine` for each complete line. A line longer than `limit` is replaced by a note rather than split, because a
+ * split secret could not be masked.
  */
 export function lineSplitter(
   onLine: (text: string) => void,
@@ -58,12 +57,12 @@ export function lineSplitter(
 ): { add(bytes: Uint8Array): void; end(): void } {
   let parts: Uint8Array[] = []
   let size = 0
-  const keep = (bytes: Uint8Array): void => {
+  const append = (bytes: Uint8Array): void => {
     size += bytes.length
     if (size > limit) parts = []
     else if (bytes.length > 0) parts.push(Uint8Array.from(bytes))
   }
-  const give = (): void => {
+  const emitLine = (): void => {
     const line = Buffer.concat(parts)
     if (size > limit) onLine(`[runbook: a line of ${String(size)} bytes left out]`)
     else onLine(decode(line.at(-1) === 13 ? line.subarray(0, -1) : line))
@@ -73,14 +72,14 @@ export function lineSplitter(
   return {
     add(bytes) {
       for (let end = bytes.indexOf(10); end !== -1; end = bytes.indexOf(10)) {
-        keep(bytes.subarray(0, end))
-        give()
+        append(bytes.subarray(0, end))
+        emitLine()
         bytes = bytes.subarray(end + 1)
       }
-      keep(bytes)
+      append(bytes)
     },
     end() {
-      if (size > 0) give()
+      if (size > 0) emitLine()
     },
   }
 }

@@ -4,59 +4,61 @@ import { type Pool, shellPool } from './pool.ts'
 import { Unreachable } from '../session.ts'
 import { type Shell, ShellLost } from './shell.ts'
 
-/** A connection that is made again when it was lost. */
+/** A connection to a host that reconnects automatically. */
 export interface Link {
-  /** The connection in use, made now if there is none. @throws Unreachable */
+  /** Returns the current connection, connecting first if needed. @throws Unreachable */
   connection(): Promise<Connection>
   /**
-   * Runs the task with a shell of its own. When the shell is lost, runs it again with another, on a new connection if need be, so
-   * the task must be one that may be repeated. A task that came further before the loss says so by `progress()`.
-   * @param brief see Pool
+   * Runs the task on a shell and retries if the shell is lost, so the task must be idempotent. Calling `progress()`
+   * resets the retry limit.
+   * @param brief true for a short task that can share a shell
    * @throws Unreachable
    */
   use<T>(task: (shell: Shell, pool: Pool, progress: () => void) => Promise<T>, brief?: boolean): Promise<T>
-  /** How many shells would answer at once. */
+  /** Returns the number of idle shells. */
   idle(): number
   close(): void | Promise<void>
 }
 
-/** Losses in a row without any progress that a request outlives, however short the time. */
+/** A request is retried at least this many times after lost connections, even past the reconnect timeout. */
 const LOSSES = 5
-/** Tries of a first connection that the server turned away (MaxStartups drops at random): some 12 seconds, as forty logins at once take. */
+/** Attempts at a first connection that sshd drops because of MaxStartups. Eight attempts take about 12 seconds. */
 const FIRST_TRIES = 8
 
-/**
- * @param connect makes one connection; rejects with Unreachable
- * @param refused what a host that starts no shell means, from what it said
- */
+/** @param options.refused builds the error for a host that accepts the login but starts no shell */
 export function createLink(
   name: string,
   connect: () => Promise<Connection>,
-  options: { readonly reconnectSeconds: number; readonly refused: (said: string) => Unreachable },
+  options: { readonly reconnectSeconds: number; readonly refused: (output: string) => Unreachable },
 ): Link {
   let current: { readonly connection: Connection; readonly pool: Pool } | undefined
   let connecting: Promise<{ readonly connection: Connection; readonly pool: Pool }> | undefined
-  let before = false
-  /** Some shell has answered: from then on what is lost is the line. */
-  let answered = false
+  let hasConnected = false
+  /** True once any shell has answered. Later failures are then treated as network problems. */
+  let hasAnswered = false
   let closed = false
 
-  const fresh = async (): Promise<{ readonly connection: Connection; readonly pool: Pool }> => {
-    const until = performance.now() + options.reconnectSeconds * 1000
+  const connectWithRetry = async (): Promise<{ readonly connection: Connection; readonly pool: Pool }> => {
+    const deadline = performance.now() + options.reconnectSeconds * 1000
     for (let tries = 1; ; tries++) {
       try {
         const connection = await connect()
-        before = true
+        hasConnected = true
         current = { connection, pool: shellPool(() => connection.shell()) }
         if (closed) await current.connection.close()
         return current
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
-        const passing =
+        const isTransient =
           error instanceof TurnedAway ||
-          (before && (error.reason === 'connect' || error.reason === 'timeout'))
-        if (!passing || closed || performance.now() > until || (!before && tries >= FIRST_TRIES)) {
-          if (!before || error.reason === 'hostkey' || error.reason === 'auth') throw error
+          (hasConnected && (error.reason === 'connect' || error.reason === 'timeout'))
+        if (
+          !isTransient ||
+          closed ||
+          performance.now() > deadline ||
+          (!hasConnected && tries >= FIRST_TRIES)
+        ) {
+          if (!hasConnected || error.reason === 'hostkey' || error.reason === 'auth') throw error
           throw new Unreachable(
             name,
             'lost',
@@ -69,25 +71,25 @@ export function createLink(
     }
   }
 
-  const get = (): Promise<{ readonly connection: Connection; readonly pool: Pool }> => {
+  const getConnection = (): Promise<{ readonly connection: Connection; readonly pool: Pool }> => {
     if (closed)
       return Promise.reject(
         new Unreachable(name, 'lost', `the session with ${name} was closed`, 'Connect again.'),
       )
     if (current !== undefined && !current.connection.closed()) return Promise.resolve(current)
-    connecting ??= fresh().finally(() => {
+    connecting ??= connectWithRetry().finally(() => {
       connecting = undefined
     })
     return connecting
   }
 
   return {
-    connection: async () => (await get()).connection,
+    connection: async () => (await getConnection()).connection,
     async use(task, brief) {
       let losses = 0
       let since = performance.now()
       for (;;) {
-        const { connection, pool } = await get()
+        const { connection, pool } = await getConnection()
         try {
           const answer = await pool.use(
             shell =>
@@ -97,19 +99,19 @@ export function createLink(
               }),
             brief,
           )
-          answered = true
+          hasAnswered = true
           return answer
         } catch (error) {
           if (!(error instanceof ShellLost)) throw error
           losses += 1
-          answered ||= error.greeted
-          const isLong = performance.now() - since > options.reconnectSeconds * 1000
-          // One that has answered is out of memory or processes for a while, more likely than that it changed its mind.
+          hasAnswered ||= error.greeted
+          const isPastDeadline = performance.now() - since > options.reconnectSeconds * 1000
+          // If a shell worked earlier, the host is probably just short of memory or processes, so keep retrying.
           const isRefused = !error.greeted && !connection.closed()
-          if (isRefused && losses > 1 && (!answered || isLong)) throw options.refused(error.noise)
-          if (!answered && losses > 1 && isLong)
+          if (isRefused && losses > 1 && (!hasAnswered || isPastDeadline)) throw options.refused(error.noise)
+          if (!hasAnswered && losses > 1 && isPastDeadline)
             throw options.refused(error.noise === '' ? 'it says nothing after the login' : error.noise)
-          if (losses > LOSSES && isLong) {
+          if (losses > LOSSES && isPastDeadline) {
             throw new Unreachable(
               name,
               'lost',
@@ -130,7 +132,7 @@ export function createLink(
   }
 }
 
-/** Half of the time at least, the rest by chance, so that many do not come back at one moment. */
+/** Sleeps for 50 to 100 % of `ms`, so that many clients do not retry at the same moment. */
 function pause(ms: number): Promise<void> {
   return new Promise(resolve => setTimeout(resolve, ms * (0.5 + Math.random() / 2)))
 }

@@ -1,8 +1,8 @@
 import type { Line } from '../session.ts'
 
 /**
- * What shells do by themselves, and words that begin something else than a command: of dash, bash, busybox and the Korn shells. Those that
- * only say something or come to an exit code are left out (echo, test, true, false): they leave nothing behind in the shell.
+ * Builtins and keywords of dash, bash, busybox and ksh. Omits echo, test, true and false, which cannot change the
+ * shell's state.
  */
 const OWN = new Set(
   (
@@ -13,18 +13,18 @@ const OWN = new Set(
   ).split(' '),
 )
 
-/** One program with its words, and at most a file that takes its output. Nothing that a shell would expand, nothing that could fail to parse. */
+/** Matches one program with literal arguments and an optional output redirection. */
 const ONE_PROGRAM = /^([\w./-]+)( [\w./:=,@%+-]+)*( ?>>? ?[\w./:=,@%+-]+)?$/
 
 /**
- * True when the line is one program and nothing else. A host's shell can then run it itself, where it would otherwise be copied for it: for most
- * short commands that is half of what they cost there.
+ * True if the command runs a single external program. The host can run such a command without a subshell, which halves
+ * the cost of short commands.
  */
 export function isPlain({ argv, env, stdin }: Line): boolean {
   if (stdin !== undefined || Object.keys(env).length > 0) return false
-  const [program = '', flag, text = '', ...more] = argv
+  const [program = '', flag, script = '', ...extraArgs] = argv
   if (program !== 'sh' || flag !== '-c') return !OWN.has(program)
-  if (more.length > 0) return false
-  const first = ONE_PROGRAM.exec(text)?.[1]
+  if (extraArgs.length > 0) return false
+  const first = ONE_PROGRAM.exec(script)?.[1]
   return first !== undefined && !OWN.has(first)
 }

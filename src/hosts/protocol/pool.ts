@@ -1,59 +1,55 @@
 import { type Shell, ShellLost } from './shell.ts'
 
-/** The server has no room for a further channel on this connection (sshd's MaxSessions). */
+/** The server refused to open another channel on this connection (sshd's MaxSessions). */
 export class NoRoom extends Error {
   override readonly name = 'NoRoom'
 }
 
 export interface Pool {
   /**
-   * Runs the task with a shell that does nothing else meanwhile but brief tasks before it; waits its turn when all are busy.
-   * @param brief its messages are sent in one piece and answered at once, so that others can be sent right behind them
-   * @throws ShellLost, and what `open` rejects with
+   * Runs the task on a free shell, waiting if all shells are busy.
+   * @param brief true if the task sends one message that is answered immediately, so other tasks can share the shell
+   * @throws ShellLost, or the error from opening a shell
    */
   use<T>(task: (shell: Shell) => Promise<T>, brief?: boolean): Promise<T>
-  /** How many shells this connection can have, as far as is known. */
+  /** Returns the maximum number of shells that this connection is known to allow. */
   limit(): number
-  /** How many shells are there and have nothing to do. */
+  /** Returns the number of idle shells. */
   idle(): number
   close(): void
 }
 
 interface Waiter {
   readonly brief: boolean
-  /** It has waited long enough for a shell that others use. */
-  late: boolean
-  readonly give: (shell: Shell) => void
-  readonly refuse: (error: Error) => void
+  /** True once the task has waited long enough to justify opening another shell. */
+  isOverdue: boolean
+  readonly resolve: (shell: Shell) => void
+  readonly reject: (error: Error) => void
 }
 
-/** A further shell costs a host some ten processes: what is brief, and urgent for nobody, waits so long for one that is there. */
+/** Opening a shell costs the host about ten processes, so short tasks wait this long for an existing shell. */
 const PATIENCE_MS = 2000
 
-/** sshd allows 10 sessions on a connection and counts one that is just closing for a while. */
+/** sshd allows 10 sessions per connection by default, and briefly counts closing sessions too. */
 export const MOST_SHELLS = 8
 
-/**
- * At most `most` shells on one connection, opened when all others are busy and kept open. Where the server has room for fewer,
- * the pool shrinks to what it got.
- * @param open opens one shell; rejects with NoRoom when the server refuses the channel
- */
-export function shellPool(open: () => Promise<Shell>, most = MOST_SHELLS): Pool {
-  /** Shells that would answer at once, the one used last at the end. */
+/** Opens shells on demand, up to `maxShells`, and keeps them open. Lowers the limit if the server refuses a channel. */
+export function shellPool(open: () => Promise<Shell>, maxShells = MOST_SHELLS): Pool {
+  /** Idle shells, with the most recently used shell last. */
   const free: Shell[] = []
   const all = new Set<Shell>()
   const waiters: Waiter[] = []
   let opening = 0
-  let limit = most
+  let limit = maxShells
 
-  /** Brief tasks can share one shell. */
-  const wanted = (): number => {
+  /** Each long task needs its own shell, while all brief tasks can share one. */
+  const shellsNeeded = (): number => {
     const long = waiters.filter(({ brief }) => !brief).length
-    const urgent = all.size === 0 ? waiters : waiters.filter(({ late }) => late)
+    const urgent = all.size === 0 ? waiters : waiters.filter(({ isOverdue: late }) => late)
     return Math.max(long, Math.min(1, urgent.length))
   }
 
-  const serve = (): void => {
+  const dispatch = (): void => {
     for (const shell of all) if (shell.closed()) all.delete(shell)
     while (waiters.length > 0) {
       const shell = free.pop()
@@ -61,26 +57,26 @@ export function shellPool(open: () => Promise<Shell>, most = MOST_SHELLS): Pool 
       if (shell.closed()) continue
       const waiter = waiters.shift()
       if (waiter?.brief === true) free.push(shell)
-      waiter?.give(shell)
+      waiter?.resolve(shell)
     }
-    while (wanted() > opening && all.size + opening < limit) {
+    while (shellsNeeded() > opening && all.size + opening < limit) {
       opening += 1
       open().then(
         shell => {
           opening -= 1
           all.add(shell)
-          // One that has said something already answers sooner.
+          // Put the new shell at the far end, because shells that are already running answer sooner.
           free.unshift(shell)
-          serve()
+          dispatch()
         },
         (error: unknown) => {
           opening -= 1
           if (error instanceof NoRoom && all.size + opening > 0) limit = Math.max(1, all.size + opening)
           else {
             const why = error instanceof NoRoom ? new ShellLost(false, error.message) : error
-            waiters.shift()?.refuse(why instanceof Error ? why : new Error(String(why)))
+            waiters.shift()?.reject(why instanceof Error ? why : new Error(String(why)))
           }
-          serve()
+          dispatch()
         },
       )
     }
@@ -88,28 +84,28 @@ export function shellPool(open: () => Promise<Shell>, most = MOST_SHELLS): Pool 
 
   return {
     async use(task, brief = false) {
-      const shell = await new Promise<Shell>((give, refuse) => {
-        const waiter = { brief, give, refuse, late: !brief }
+      const shell = await new Promise<Shell>((resolve, reject) => {
+        const waiter = { brief, give: resolve, refuse: reject, isOverdue: !brief }
         waiters.push(waiter)
-        serve()
+        dispatch()
         if (!brief || !waiters.includes(waiter)) return
         setTimeout(() => {
           waiter.late = true
-          if (waiters.includes(waiter)) serve()
+          if (waiters.includes(waiter)) dispatch()
         }, PATIENCE_MS).unref()
       })
       try {
         return await task(shell)
       } finally {
         if (!brief && !shell.closed()) free.push(shell)
-        serve()
+        dispatch()
       }
     },
     limit: () => limit,
     idle: () => free.filter(shell => !shell.closed()).length,
     close() {
       for (const shell of all) shell.close()
-      for (const waiter of waiters.splice(0)) waiter.refuse(new ShellLost(true, ''))
+      for (const waiter of waiters.splice(0)) waiter.reject(new ShellLost(true, ''))
     },
   }
 }

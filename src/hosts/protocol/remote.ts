@@ -19,20 +19,17 @@ import { type Moment, restartedSince, thisMoment } from './restarted.ts'
 import { sendBatch } from './sendBatch.ts'
 import { ShellLost, type Sink } from './shell.ts'
 
-/** What an answer may take beyond the time the host was given. */
+/** Extra time to wait for a response, beyond the timeout that the host enforces. */
 const SLACK_MS = 20_000
-/** First looks come quickly, so that a short command costs little more than its own time. Seconds. */
+/** The first polls of a job come quickly, so that short commands finish with little delay. */
 const QUICK = [0.005, 0.01, 0.02, 0.04, 0.08, 0.15, 0.3]
 const STEADY_SECONDS = 0.25
-/** How long a job may take to begin. A systemd that is stuck answers twice after 25 s, and then the job begins without it. */
+/** A stuck systemd times out twice, after 25 seconds each, before the job starts without systemd. */
 const START_MS = 60_000
 
 /**
- * A Session over the shells of one connection.
- * - probe: one message, one answer. A probe that runs over its time, or that was killed for it, has `code: undefined`.
- * - exec: started under its name, then followed in slices, so that a job never keeps a shell to itself. Stopped by its time
- *   limit: `timedOut`, with a line on stderr that says so.
- * - write: folders that are missing are made.
+ * Creates a session on top of a connection's shells. Jobs are polled in intervals, so a long job never blocks a shell.
+ * A probe that times out has `code: undefined`.
  */
 export function remoteSession(link: Link, close: () => void | Promise<void>, host = 'the host'): Session {
   return {
@@ -40,8 +37,8 @@ export function remoteSession(link: Link, close: () => void | Promise<void>, hos
     exec: (line, options) => exec(link, line, options, host),
     write: (path, content, mode, fence) => write(link, path, content, mode, fence, host),
     batch: batch => sendBatch(link, batch, host),
-    lease: act => lease(link, act),
-    keep: act => keep(link, act),
+    lease: action => lease(link, action),
+    keep: action => keep(link, action),
     audit: async lines => {
       const { out } = await small(link, { call: 'audit', id: 0, lines })
       return out.toString('utf8')
@@ -52,22 +49,19 @@ export function remoteSession(link: Link, close: () => void | Promise<void>, hos
   }
 }
 
-/**
- * Questions about paths are put together: that costs a host a process or two, and not some for each. What the answer leaves open is asked by
- * itself.
- */
+/** Runs the probes, combining path queries into one command to save processes on the host. */
 async function probe(
   link: Link,
   lines: readonly Line[],
   { timeoutMs, onLease }: ProbeOptions,
 ): Promise<readonly Exit[]> {
-  const asked = lines.map(pathAsked)
-  // Those whose text is asked for come first, as the call wants it.
-  const paths = asked
-    .filter(one => one !== undefined)
-    .sort((one, other) => Number(other.asks === 'file') - Number(one.asks === 'file'))
+  const queries = lines.map(pathAsked)
+  // The `paths` call expects the paths that need a checksum first.
+  const paths = queries
+    .filter(query => query !== undefined)
+    .sort((query, other) => Number(other.asks === 'file') - Number(query.asks === 'file'))
   if (paths.length < 2) return questions(link, lines.map(probeCall(timeoutMs)), timeoutMs, onLease)
-  const others = lines.filter((_, i) => asked[i] === undefined).map(probeCall(timeoutMs))
+  const others = lines.filter((_, i) => queries[i] === undefined).map(probeCall(timeoutMs))
   const groups = Array.from({ length: Math.ceil(paths.length / MOST_PATHS) }, (_, i) =>
     paths.slice(i * MOST_PATHS, (i + 1) * MOST_PATHS),
   )
@@ -82,14 +76,14 @@ async function probe(
   const answers = new Map<PathAsked, Exit | undefined>()
   for (const [i, group] of groups.entries()) {
     const exit = exits[others.length + i]
-    const said = exit?.code === undefined ? group.map(() => exit) : pathAnswers(group, exit)
-    for (const [at, one] of group.entries()) answers.set(one, said[at])
+    const results = exit?.code === undefined ? group.map(() => exit) : pathAnswers(group, exit)
+    for (const [at, query] of group.entries()) answers.set(query, results[at])
   }
-  const open = lines.filter((_, i) => asked[i] !== undefined && answers.get(asked[i]) === undefined)
+  const open = lines.filter((_, i) => queries[i] !== undefined && answers.get(queries[i]) === undefined)
   const later = open.length === 0 ? [] : await questions(link, open.map(probeCall(timeoutMs)), timeoutMs)
   let [nextOther, nextLater] = [0, 0]
-  return asked.map(one => {
-    const exit = one === undefined ? exits[nextOther++] : (answers.get(one) ?? later[nextLater++])
+  return queries.map(query => {
+    const exit = query === undefined ? exits[nextOther++] : (answers.get(query) ?? later[nextLater++])
     return exit ?? { code: undefined, stdout: '', stderr: '' }
   })
 }
@@ -100,10 +94,7 @@ function probeCall(timeoutMs: number): (line: Line, id: number) => QuestionCall 
   return (line, id) => ({ call: 'probe', id, seconds: line.quick ? 0 : wholeSeconds(timeoutMs), line })
 }
 
-/**
- * A shell answers one question after the other. So where others have nothing to do, each gets its part; none is opened for that.
- * Who held the host is said before anything else is, so that message is not divided.
- */
+/** Distributes probes over the idle shells. With `onLease`, uses one shell, because the lease must be read first. */
 async function questions(
   link: Link,
   calls: readonly QuestionCall[],
@@ -114,10 +105,10 @@ async function questions(
   if (parts < 2) return message(link, calls, timeoutMs, onLease)
   const answers = await Promise.all(
     Array.from({ length: parts }, async (_, part) => {
-      const own = calls.filter((_, i) => i % parts === part)
+      const share = calls.filter((_, i) => i % parts === part)
       return message(
         link,
-        own.map((call, id) => ({ ...call, id })),
+        share.map((call, id) => ({ ...call, id })),
         timeoutMs,
       )
     }),
@@ -125,7 +116,7 @@ async function questions(
   return calls.flatMap((_, i) => answers[i % parts]?.[Math.floor(i / parts)] ?? [])
 }
 
-/** One message, one answer. The ids of the calls are their places. */
+/** Sends the probes in one message. The id of each call must equal its index. */
 async function message(
   link: Link,
   calls: readonly QuestionCall[],
@@ -146,7 +137,7 @@ async function message(
       timeoutMs + SLACK_MS,
       ends,
     )
-    // A host that never said a word could not be asked: no answer is not an unknown answer.
+    // A shell that never started is a connection failure, not a probe timeout.
     if (result === 'late' && !shell.greeted()) throw new ShellLost(false, 'it did not answer in time')
     if (ends.has(calls.length)) onLease?.(parseLease(held.text()))
     return outputs.map(({ out, err }, id) => {
@@ -154,11 +145,11 @@ async function message(
       const stdout = out.text()
       const stderr = err.text()
       if (Number.isInteger(code) && code !== 124 && code !== 137) return { code, stdout, stderr }
-      const what =
+      const reason =
         result === 'late' && !ends.has(id)
           ? 'was not answered in time'
           : `was stopped after ${String(wholeSeconds(timeoutMs))} s`
-      return { code: undefined, stdout, stderr: withNote(stderr, `the question ${what}`) }
+      return { code: undefined, stdout, stderr: withNote(stderr, `the question ${reason}`) }
     })
   })
 }
@@ -190,7 +181,7 @@ async function exec(link: Link, line: Line, options: ExecOptions, host: string):
     const state = await link.use(async (shell, pool, progress) => {
       if (!started && sent !== undefined && (await restartedSince(shell, sent))) return ['restarted']
       sent ??= thisMoment()
-      // Who only asks comes long after a start: the quick looks are enough to see that there was one.
+      // When only attaching, the first quick polls are enough to find out whether the job exists.
       const slice = options.attachOnly && slices === 0 ? 0 : pool.limit() < 3 ? 2 : 10
       const delays = [
         ...(slices === 0 ? QUICK : []),
@@ -207,7 +198,7 @@ async function exec(link: Link, line: Line, options: ExecOptions, host: string):
       const calls: readonly Call[] = started
         ? [follow]
         : [...fenceCalls(options.fence), { call: 'job', id: 0, name: options.job, seconds, line }, follow]
-      // Until the answer has come nobody knows whether the host heard us, so the whole message is sent again after a loss.
+      // Call 0 starts the job, so its output is a startup error. Call 1 carries the job's own output.
       const sink: Sink = (id, stream, bytes) => {
         if (id === 0) {
           trouble += Buffer.from(bytes).toString('utf8')
@@ -220,7 +211,7 @@ async function exec(link: Link, line: Line, options: ExecOptions, host: string):
       }
       const ends = new Map<number, readonly string[]>()
       const answer = await shell.ask(calls, started ? [1] : [0, 1], sink, slice * 1000 + SLACK_MS, ends)
-      // The host answers after each slice at the latest, so the line is dead, whatever the connection says.
+      // The host answers after every polling interval, so silence means that the connection is dead.
       if (answer === 'late') throw new ShellLost(shell.greeted(), 'it did not answer in time')
       return ends.get(1) ?? []
     })
@@ -262,8 +253,8 @@ async function exec(link: Link, line: Line, options: ExecOptions, host: string):
           )
         }
         if (performance.now() > startedBy) {
-          // It could begin yet, and then beside the next attempt.
-          if (await callOff({ probe: (lines, asked) => probe(link, lines, asked) }, options.job))
+          // Cancel the job. Otherwise it could still start later, in parallel with a retry.
+          if (await callOff({ probe: (lines, limits) => probe(link, lines, limits) }, options.job))
             return finish(
               126,
               `the command was not started: its host did not come to it within ${String(START_MS / 1000)} s, and will not any more`,
@@ -276,20 +267,19 @@ async function exec(link: Link, line: Line, options: ExecOptions, host: string):
         startedBy = Number.POSITIVE_INFINITY
     }
     if (performance.now() > until) {
-      const what = `the host did not stop the command at its time limit of ${String(seconds)} s; it may still be running`
-      return { ...finish(undefined, what), atWork: true }
+      const reason = `the host did not stop the command at its time limit of ${String(seconds)} s; it may still be running`
+      return { ...finish(undefined, reason), atWork: true }
     }
   }
 }
 
-/** What the person who ended the job left beside it. */
 async function whoAborted(link: Link, job: string): Promise<string> {
   const script =
     'home=/var/lib/runbook; [ "$(id -u)" = 0 ] || home=$HOME/.runbook; cat "$home/jobs/$1/aborted"'
   const line: Line = { argv: ['sh', '-c', script, 'runbook-aborted', jobFolder(job)], env: {} }
-  const [seen] = await probe(link, [line], { timeoutMs: 10_000 })
-  const said = seen?.stdout.trim() ?? ''
-  return `${said === '' ? 'ended by hand' : said}: nobody knows how far it got`
+  const [result] = await probe(link, [line], { timeoutMs: 10_000 })
+  const note = result?.stdout.trim() ?? ''
+  return `${note === '' ? 'ended by hand' : note}: nobody knows how far it got`
 }
 
 async function write(
@@ -311,7 +301,7 @@ async function write(
   return link.use(async shell => {
     const err = collector()
     const ends = new Map<number, readonly string[]>()
-    // 100 kB/s is a link that is hardly one.
+    // The timeout assumes a transfer rate of at least 100 kB/s.
     const limitMs = 60_000 + content.length / 100
     const answer = await shell.ask(
       calls,
@@ -334,7 +324,7 @@ async function write(
   })
 }
 
-/** One call that is answered at once: others go right behind it. */
+/** Sends one call that is answered immediately, so the shell can be shared. */
 async function small(
   link: Link,
   call: Call,
@@ -356,15 +346,15 @@ async function small(
   }, true)
 }
 
-/** May be sent twice when the line breaks: a lease that is ours already is not taken again, since it is not free. */
-async function lease(link: Link, act: LeaseAct): Promise<LeaseSeen> {
-  const { out, err, code, again } = await small(link, { call: 'lease', id: 0, act })
-  const seen = parseLease(out.toString('utf8'), code === 0 ? undefined : err.trim())
-  return again ? { ...seen, again } : seen
+/** Resending after a lost connection is safe, because the host never grants the same epoch twice. */
+async function lease(link: Link, action: LeaseAct): Promise<LeaseSeen> {
+  const { out, err, code, again } = await small(link, { call: 'lease', id: 0, act: action })
+  const status = parseLease(out.toString('utf8'), code === 0 ? undefined : err.trim())
+  return again ? { ...status, again } : status
 }
 
-async function keep(link: Link, act: KeepAct): Promise<Uint8Array | undefined> {
-  const { out, code } = await small(link, { call: 'keep', id: 0, act })
+async function keep(link: Link, action: KeepAct): Promise<Uint8Array | undefined> {
+  const { out, code } = await small(link, { call: 'keep', id: 0, act: action })
   return code === 0 ? out : undefined
 }
 

@@ -3,7 +3,7 @@ import { type Shell, ShellLost } from './shell.ts'
 
 const LIMIT_MS = 20_000
 
-/** A moment by both clocks of this machine: one stands still while it sleeps, the other can be set back. */
+/** A time on both local clocks. The monotonic clock stops during suspend, and the wall clock can be set back. */
 export interface Moment {
   readonly wallMs: number
   readonly awakeMs: number
@@ -14,8 +14,8 @@ export function thisMoment(): Moment {
 }
 
 /**
- * Whether the host was started anew since something was sent to it. What it noted in its last seconds may be gone then, also that a command had
- * begun: sent again, it would run twice.
+ * True if the host has rebooted since the given time. A reboot can erase the record that a command started, so
+ * resending the command could run it twice.
  * @throws ShellLost
  */
 export async function restartedSince(shell: Shell, sent: Moment): Promise<boolean> {

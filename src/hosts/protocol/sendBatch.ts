@@ -16,21 +16,21 @@ import { TIMED_OUT } from '../session.ts'
 import { ShellLost, type Teller } from './shell.ts'
 import { fenceCalls } from './calls.ts'
 
-/** What an answer may take beyond the time the host was given. */
+/** Extra time to wait for a response, beyond the timeout that the host enforces. */
 const SLACK_MS = 20_000
 
 /**
- * A batch over the shells of a connection: one message, told of as the host comes along. When the line breaks, what is not told of is
- * sent again: commands have names that never start twice, and a file is put in place as a whole. Not to a host that was started anew.
- * @throws Unreachable, and Fenced
+ * Sends a batch in one message. After a lost connection, resends the unfinished steps unless the host has rebooted.
+ * Resending is safe because jobs never start twice and file writes are atomic.
+ * @throws Unreachable, Fenced
  */
 export async function sendBatch(link: Link, batch: Batch, host: string): Promise<BatchStop | undefined> {
   const { steps, soon, fence, listener } = batch
-  /** The first step that is not told of to its end. */
+  /** Index of the first step that has not finished. */
   let from = 0
   let begun = -1
   let sent: Moment | undefined
-  /** The step at which a host that could be asked gave no answer: it waits for a disk or a share that is gone, and would again. */
+  /** Index of the step that last timed out. A second timeout at the same step suggests a hung disk and ends the batch. */
   let silentAt: number | undefined
   return link.use(async (shell, _, progress) => {
     const lost = sent !== undefined
@@ -38,10 +38,10 @@ export async function sendBatch(link: Link, batch: Batch, host: string): Promise
       return { index: from, at: 'look', lost: true }
     sent ??= thisMoment()
     const calls = batchCalls(steps.slice(from), soon)
-    const listening = listen(steps, from, {
-      already(step, seen) {
+    const parser = listen(steps, from, {
+      already(step, results) {
         from = step + 1
-        listener.already(step, seen, lost)
+        listener.already(step, results, lost)
       },
       begun(step) {
         if (begun < step) listener.begun(step)
@@ -53,18 +53,18 @@ export async function sendBatch(link: Link, batch: Batch, host: string): Promise
       ended(step, effect, exit) {
         listener.ended(step, effect, exit)
       },
-      done(step, seen) {
+      done(step, results) {
         from = step + 1
-        listener.done(step, seen)
+        listener.done(step, results)
       },
     })
     const teller: Teller = {
       tell(words) {
         progress()
-        listening.tell(words)
+        parser.tell(words)
       },
       hear(bytes) {
-        listening.hear(bytes)
+        parser.hear(bytes)
       },
     }
     const answer = await shell.tell([...fenceCalls(fence), ...calls], teller, limitMs(calls))
@@ -73,13 +73,12 @@ export async function sendBatch(link: Link, batch: Batch, host: string): Promise
       silentAt = from
       throw new ShellLost(shell.greeted(), 'it did not answer in time')
     }
-    if (listening.isFenced()) throw new Fenced(host)
-    const halt = listening.halt()
+    if (parser.isFenced()) throw new Fenced(host)
+    const halt = parser.halt()
     return halt === undefined || !lost ? halt : { ...halt, lost }
   })
 }
 
-/** As long as all of it may take at most. */
 function limitMs(calls: readonly BatchCall[]): number {
   const seconds = calls.map(call =>
     call.call === 'glance'
@@ -88,11 +87,10 @@ function limitMs(calls: readonly BatchCall[]): number {
         ? call.seconds + 15
         : 1,
   )
-  return SLACK_MS + 1000 * seconds.reduce((sum, one) => sum + one, 0)
+  return SLACK_MS + 1000 * seconds.reduce((sum, value) => sum + value, 0)
 }
 
-/** What is told of steps, but for what only the sender knows. */
-type Told = Omit<BatchListener, 'already'> & { already(step: number, seen: readonly Exit[]): void }
+type Told = Omit<BatchListener, 'already'> & { already(step: number, results: readonly Exit[]): void }
 
 interface Listening extends Teller {
   halt(): BatchStop | undefined
@@ -101,30 +99,30 @@ interface Listening extends Teller {
 
 const THERE: Exit = { code: 0, stdout: 'there\n', stderr: '' }
 
-/** Follows the words of a host (batchCalls.ts) from this step on. */
-function listen(steps: readonly BatchStep[], first: number, told: Told): Listening {
+/** Converts the host's progress events into listener calls, starting at step index `first`. */
+function listen(steps: readonly BatchStep[], first: number, listener: Told): Listening {
   let step = first
   let effect = 0
   let halt: BatchStop | undefined
   let isFenced = false
   let answers: (() => Exit)[] = []
-  let said = hearing()
+  let output = hearing()
   let notes = collector()
-  /** Takes what follows the last word. */
-  let take: (bytes: Uint8Array) => void = () => undefined
-  const nextStride = (): void => {
+  /** Receives the output bytes that follow the most recent event. */
+  let onBytes: (bytes: Uint8Array) => void = () => undefined
+  const nextStep = (): void => {
     step += 1
     answers = []
   }
-  const seen = (): readonly Exit[] => answers.map(answer => answer())
+  const results = (): readonly Exit[] => answers.map(answer => answer())
   return {
     halt: () => halt,
     isFenced: () => isFenced,
     hear(bytes) {
-      take(bytes)
+      onBytes(bytes)
     },
     tell([word, state = '', code = '']) {
-      take = () => undefined
+      onBytes = () => undefined
       switch (word as BatchWord) {
         case 'there':
           answers.push(() => THERE)
@@ -132,48 +130,48 @@ function listen(steps: readonly BatchStep[], first: number, told: Told): Listeni
         case 'seen': {
           const [out, err] = [collector(), (notes = collector())]
           answers.push(() => ({ code: Number(state), stdout: out.text(), stderr: err.text() }))
-          take = bytes => {
+          onBytes = bytes => {
             out.add(bytes)
           }
           return
         }
         case 'noted':
-          take = bytes => {
+          onBytes = bytes => {
             notes.add(bytes)
           }
           return
         case 'already':
-          told.already(step, seen())
-          nextStride()
+          listener.already(step, results())
+          nextStep()
           return
         case 'begun':
           answers = []
           effect = 0
-          told.begun(step)
+          listener.begun(step)
           return
         case 'out':
         case 'err': {
           const stream = word === 'out' ? 'out' : 'err'
-          take = bytes => {
-            said.hear(stream, bytes, text => {
-              told.line(step, stream, text)
+          onBytes = bytes => {
+            output.hear(stream, bytes, text => {
+              listener.line(step, stream, text)
             })
           }
           return
         }
         case 'ended': {
-          const exit = said.exit(state, code, steps[step]?.effects[effect], text => {
-            told.line(step, 'err', text)
+          const exit = output.exit(state, code, steps[step]?.effects[effect], text => {
+            listener.line(step, 'err', text)
           })
-          said = hearing()
-          told.ended(step, effect, exit)
+          output = hearing()
+          listener.ended(step, effect, exit)
           effect += 1
           if (exit.code !== 0 || exit.timedOut) halt = { index: step, at: 'effect' }
           return
         }
         case 'done':
-          told.done(step, seen())
-          nextStride()
+          listener.done(step, results())
+          nextStep()
           return
         case 'halt':
           halt = { index: step, at: state === 'goal' ? 'goal' : 'look' }
@@ -190,11 +188,10 @@ function listen(steps: readonly BatchStep[], first: number, told: Told): Listeni
 
 interface Hearing {
   hear(stream: 'out' | 'err', bytes: Uint8Array, onLine: (text: string) => void): void
-  /** @param onLine told what we have to say of it ourselves */
+  /** Builds the effect's result. `onLine` receives runbook's own notes, such as a timeout message. */
   exit(state: string, code: string, effect: BatchEffect | undefined, onLine: (text: string) => void): Exit
 }
 
-/** What one effect says, and how it ended. */
 function hearing(): Hearing {
   const kept = { out: collector(), err: collector() }
   const splitters: { out?: ReturnType<typeof lineSplitter>; err?: ReturnType<typeof lineSplitter> } = {}
@@ -207,36 +204,36 @@ function hearing(): Hearing {
     exit(state, code, effect, onLine) {
       splitters.out?.end()
       splitters.err?.end()
-      const said = { stdout: kept.out.text(), stderr: kept.err.text() }
-      const noted = (note: string): string => {
+      const streams = { stdout: kept.out.text(), stderr: kept.err.text() }
+      const stderrWithNote = (note: string): string => {
         onLine(`runbook: ${note}`)
-        return `${said.stderr}${said.stderr === '' || said.stderr.endsWith('\n') ? '' : '\n'}runbook: ${note}\n`
+        return `${streams.stderr}${streams.stderr === '' || streams.stderr.endsWith('\n') ? '' : '\n'}runbook: ${note}\n`
       }
       switch (state) {
         case 'rc':
-          return { code: Number(code), ...said }
+          return { code: Number(code), ...streams }
         case 'late': {
           const seconds = effect !== undefined && 'job' in effect ? effect.timeoutSeconds : 0
           return {
             code: TIMED_OUT,
-            ...said,
-            stderr: noted(`stopped after ${String(seconds)} s, its time limit`),
+            ...streams,
+            stderr: stderrWithNote(`stopped after ${String(seconds)} s, its time limit`),
             timedOut: true,
           }
         }
         case 'none':
           return {
             code: 126,
-            ...said,
-            stderr: noted(
+            ...streams,
+            stderr: stderrWithNote(
               'the command was not started: nothing could be noted on the host (is its disk full?)',
             ),
           }
         default:
           return {
             code: undefined,
-            ...said,
-            stderr: noted('the command was begun, and nobody saw how it ended'),
+            ...streams,
+            stderr: stderrWithNote('the command was begun, and nobody saw how it ended'),
           }
       }
     },

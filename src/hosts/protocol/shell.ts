@@ -4,18 +4,18 @@ import { type Piece, scanner } from './scan.ts'
 import type { Line, Source } from '../session.ts'
 import { type Call, encode } from './calls.ts'
 
-/** What we need of an ssh2 channel. */
+/** The part of an ssh2 channel that the shell protocol uses. */
 export interface ShellChannel extends Duplex {
   readonly stderr: Readable
   destroy(): this
 }
 
-/** The channel ended before all was answered: the link died, or the host's shell did. */
+/** The channel closed before all calls were answered, because the connection or the remote shell died. */
 export class ShellLost extends Error {
   override readonly name = 'ShellLost'
-  /** The host's shell had greeted us: it works in principle. */
+  /** True if the remote shell had started successfully. */
   readonly greeted: boolean
-  /** What the host said outside of any answer (a banner, sudo, a login shell that refuses), at most 2 kB. */
+  /** Up to 2 kB of output outside the protocol, such as a login banner or a sudo error. */
   readonly noise: string
   constructor(greeted: boolean, noise: string) {
     super(
@@ -28,24 +28,23 @@ export class ShellLost extends Error {
   }
 }
 
-/** Takes the words of the mark that ends a call, once all it said has come. */
+/** Receives the words of each call's end marker, such as the exit code. */
 export interface Ends {
   set(id: number, words: readonly string[]): unknown
 }
 
-/** Takes what a batch tells while it goes on (batch.ts), all of it on standard output: words, and the bytes after them. */
+/** Receives the progress of a batch: `tell` gets each event, and `hear` gets the output that follows the event. */
 export interface Teller {
   tell(words: readonly string[]): void
   hear(bytes: Uint8Array): void
 }
 
-/** Takes the output of one call as it comes. */
 export type Sink = (id: number, stream: 'out' | 'err', bytes: Uint8Array) => void
 
 export interface Shell {
   /**
-   * Sends the calls in one flight; done when all of `wanted` have ended, or 'late' when `limitMs` passed first (the shell is
-   * closed then). `ends` receives the words of each call's end mark.
+   * Sends the calls in one message and waits until the calls with the `wanted` ids have ended. On timeout, closes the
+   * shell and returns 'late'.
    * @throws ShellLost
    */
   ask(
@@ -55,9 +54,9 @@ export interface Shell {
     limitMs: number,
     ends: Ends,
   ): Promise<'done' | 'late'>
-  /** Sends a batch in one flight; done when it has told that it is over. @throws ShellLost */
+  /** Sends a batch in one message and waits until the batch has ended. @throws ShellLost */
   tell(calls: readonly Call[], teller: Teller, limitMs: number): Promise<'done' | 'late'>
-  /** The host's `sh` has spoken. */
+  /** True once the remote shell has answered the `hello` call. */
   readonly greeted: () => boolean
   readonly closed: () => boolean
   close(): void
@@ -65,14 +64,13 @@ export interface Shell {
 
 type Stream = 'out' | 'err'
 
-/** A message that is not answered whole. */
 interface Waiting {
-  /** What has still to end on each stream: calls by their ids, and a batch. */
+  /** For each stream, the ids of the calls that have not ended yet. */
   readonly missing: Readonly<Record<Stream, Set<number | 'batch'>>>
   readonly ends: Ends
   readonly sink: Sink
   readonly teller?: Teller
-  /** What a call wants on standard input as soon as it has begun. */
+  /** Bytes to send on stdin when a call starts, by call id. */
   readonly raw: ReadonlyMap<number, Uint8Array | Source>
   readonly settle: (result: 'done' | 'late' | Error) => void
 }
@@ -80,17 +78,18 @@ interface Waiting {
 const NOISE_CHARS = 2000
 
 /**
- * Speaks calls.ts over a channel on which `sh` reads its script. A message may be sent behind another: the host answers them in their
- * order, on each stream. Nothing may be sent behind one with a `take`, which reads bytes of its own off the channel.
+ * Runs the call protocol on a channel to a remote `sh`. Messages can be pipelined and are answered in order. No message
+ * may follow a pending `take` call, because that call reads raw bytes from the channel.
  */
 export function openShell(channel: ShellChannel, nonce: string, env: Line['env'] = {}): Shell {
   const sent: Waiting[] = []
-  /** The message whose answer comes on this stream now. */
-  const on = (stream: Stream): Waiting | undefined => sent.find(({ missing }) => missing[stream].size > 0)
+  /** Returns the oldest message that still expects output on this stream. */
+  const currentMessage = (stream: Stream): Waiting | undefined =>
+    sent.find(({ missing }) => missing[stream].size > 0)
   let greeted = false
   let gone = false
-  /** So many parts of MORE are there. */
-  let has = 0
+  /** Number of on-demand scripts that this shell has already received. */
+  let scriptsSent = 0
   let noise = ''
   const lost = (): ShellLost => new ShellLost(greeted, noise.trim())
 
@@ -106,7 +105,7 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
         return
       }
       for (const piece of pieces) {
-        const waiting = on(stream)
+        const waiting = currentMessage(stream)
         if ('bytes' in piece) {
           if (current === 'told') waiting?.teller?.hear(piece.bytes)
           else if (current !== undefined) waiting?.sink(current, stream, piece.bytes)
@@ -128,7 +127,7 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
           if (raw instanceof Uint8Array) channel.write(raw)
           else if (raw !== undefined)
             pour(channel, raw.read()).catch((error: unknown) => {
-              // The host waits for bytes that will not come.
+              // Reading the source failed. Close the channel, or the host would wait for the missing bytes forever.
               waiting?.settle(error instanceof Error ? error : new Error(String(error)))
               channel.destroy()
             })
@@ -145,28 +144,28 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
   listen('err', channel.stderr)
   const end = (): void => {
     gone = true
-    for (const one of [...sent]) one.settle(lost())
+    for (const message of [...sent]) message.settle(lost())
   }
   channel.on('close', end)
   channel.on('error', end)
   channel.stderr.on('error', end)
   channel.write(BASE_SCRIPT + encode({ call: 'hello', nonce, env }))
 
-  const say = async (
+  const sendMessage = async (
     calls: readonly Call[],
     listening: Omit<Waiting, 'raw' | 'settle'>,
     limitMs: number,
   ): Promise<'done' | 'late'> => {
     if (gone) throw lost()
-    // What cannot be said throws here, before anything is sent.
+    // Encode first, so that an invalid call throws before anything is sent.
     const parts = calls.map(call => (call.call === 'data' ? call : encode(call)))
     const more = (until: number): readonly string[] => {
-      const wanted = RARE_SCRIPT.slice(has, until)
-      has = Math.max(has, until)
+      const wanted = RARE_SCRIPT.slice(scriptsSent, until)
+      scriptsSent = Math.max(scriptsSent, until)
       return wanted.map(text => encode({ call: 'more', text }))
     }
     parts.unshift(...more(Math.max(...calls.map(partsFor))))
-    // Who takes a lease will most often want the first part at once.
+    // A batch usually follows taking a lease, so send the batch functions now.
     if (calls.some(call => call.call === 'lease' && call.act.verb === 'take')) parts.push(...more(1))
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
@@ -194,10 +193,10 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
   return {
     ask: (calls, wanted, sink, limitMs, ends) => {
       const missing = { out: new Set(wanted), err: new Set(wanted) }
-      return say(calls, { missing, ends, sink }, limitMs)
+      return sendMessage(calls, { missing, ends, sink }, limitMs)
     },
     tell: (calls, teller, limitMs) =>
-      say(
+      sendMessage(
         calls,
         {
           missing: { out: new Set(['batch'] as const), err: new Set() },
@@ -216,38 +215,37 @@ export function openShell(channel: ShellChannel, nonce: string, env: Line['env']
   }
 }
 
-/** How many parts of MORE a call needs. */
+/** Returns how many of the on-demand scripts the host needs to run this call. */
 function partsFor({ call }: Call): number {
   if (['probe', 'paths', 'lease', 'audit', 'keep', 'fence'].includes(call)) return 0
   return ['batch', 'step', 'there', 'see', 'glance', 'act', 'effect', 'put', 'over'].includes(call) ? 1 : 2
 }
 
-/** The message is answered whole once nothing of it is missing on either stream. */
-function ended(waiting: Waiting | undefined, stream: Stream, what: number | 'batch'): void {
+function ended(waiting: Waiting | undefined, stream: Stream, callId: number | 'batch'): void {
   if (waiting === undefined) return
   const { missing } = waiting
-  missing[stream].delete(what)
+  missing[stream].delete(callId)
   if (missing.out.size + missing.err.size === 0) waiting.settle('done')
 }
 
-/** One piece on its way while the next is read: the channel would keep megabytes of them. Ends early when the channel does. */
+/** Writes one chunk at a time to keep memory use low. Stops early if the channel closes. */
 async function pour(channel: ShellChannel, bytes: AsyncIterable<Uint8Array>): Promise<void> {
   let gone = Promise.resolve()
   for await (const piece of bytes) {
     await gone
     if (!channel.writable) return
     gone = new Promise<void>(resolve => {
-      const go = (): void => {
-        channel.off('close', go)
+      const done = (): void => {
+        channel.off('close', done)
         resolve()
       }
-      channel.once('close', go)
-      channel.write(piece, go)
+      channel.once('close', done)
+      channel.write(piece, done)
     })
   }
 }
 
-/** Small messages in one packet; big ones as the channel drains, so that memory stays bounded. */
+/** Joins small calls into one write, and waits for 'drain' on large messages to keep memory use low. */
 function send(channel: ShellChannel, parts: readonly (string | Call)[]): void {
   let at = 0
   const more = (): void => {
