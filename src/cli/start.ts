@@ -59,13 +59,12 @@ async function lastWords(thrown: unknown, argv: readonly string[]): Promise<numb
   if (isRefusedFile(error)) {
     say(
       (error as NodeJS.ErrnoException).syscall === 'uv_cwd'
-        ? '  = help: the current folder is gone: go to another one\n'
-        : '  = help: this machine does not let you: make room or get the right to it, or name another place\n',
+        ? '  = help: the current folder no longer exists: cd to another folder\n'
+        : '  = help: a local file could not be accessed: check free disk space and permissions, or choose another path\n',
     )
     return exits.usage
   }
-  if (!debug)
-    say('  = help: this is a fault of runbook itself; run it again with --debug and report what it prints\n')
+  if (!debug) say('  = help: this is a bug in runbook; run it again with --debug and report what it prints\n')
   return exits.bug
 }
 
@@ -90,7 +89,7 @@ function outliveOutput(): void {
     if (error.code === 'EPIPE' || isSaid) return
     isSaid = true
     process.stderr.write(
-      `runbook: the output could not be written whole: ${error.message}\n  = help: see that there is room where it goes; what the command did is done\n`,
+      `runbook: the output could not be written completely: ${error.message}\n  = help: free up space where the output goes; the command's changes have been made regardless\n`,
     )
     process.once('exit', code => {
       if (code === exits.ok) process.exitCode = exits.usage

@@ -10,9 +10,7 @@ export function readonly(connect: Connect): Connect {
   return async host => {
     const session = await connect(host)
     const refuse = (action: string): never => {
-      throw new ReadOnly(
-        `${action} on ${host.name} in a session that may only look; this is a fault in runbook`,
-      )
+      throw new ReadOnly(`${action} on ${host.name} in a read-only session; this is a bug in runbook`)
     }
     return {
       probe: (lines, options) => session.probe(lines, options),

@@ -74,7 +74,7 @@ const pending = (DBOS: Dbos['DBOS'], executorId?: string) =>
 /** Call only while holding the dead worker's lock, so that two workers do not take over the same workflows. */
 async function takeOver(deadWorker: string, DBOS: Dbos['DBOS'], log: (text: string) => void): Promise<void> {
   for (const { workflowID, queueName } of await pending(DBOS, deadWorker)) {
-    log(`${workflowID} goes on: its worker ${deadWorker} is gone\n`)
+    log(`${workflowID} is resumed: its worker ${deadWorker} is gone\n`)
     await DBOS.resumeWorkflow(workflowID, queueName === undefined ? {} : { queueName })
   }
 }

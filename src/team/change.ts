@@ -84,6 +84,6 @@ export function changeOf({ DBOS }: Dbos, stages: Stages): (request: Wanted) => P
       })
       if (end.code !== exits.stale) return end
     }
-    return { code: exits.stale, said: `the cluster moved after each of ${MOST_PLANS} plans` }
+    return { code: exits.stale, said: `the cluster changed again after each of ${MOST_PLANS} plans` }
   }
 }

@@ -23,7 +23,9 @@ export async function databaseToServe(databaseFlag: string | undefined, io: Io):
   const named = await namedDatabase(databaseFlag, io)
   if (named !== undefined) return named
   const { url, stop } = await startServer(serverFolder(io))
-  io.err(`database: a PostgreSQL of this folder; it stays up. To end it, ${stop}\n`)
+  io.err(
+    `database: using this folder's local PostgreSQL server, which keeps running after the worker exits. To stop it, ${stop}\n`,
+  )
   return url
 }
 
@@ -38,8 +40,8 @@ function knownHere(io: Io): string {
   if (url !== undefined) return url
   throw new Quit(
     'usage',
-    'no team works in this folder',
-    `runbook team start begins; or name its database with --database env:NAME, or in ${VARIABLE}`,
+    'no team database is set up for this folder',
+    `create one with runbook team start, or name an existing database with --database env:NAME, or in ${VARIABLE}`,
   )
 }
 
@@ -53,8 +55,8 @@ async function namedDatabase(databaseFlag: string | undefined, io: Io): Promise<
   if (!URL.canParse(url) || !/^postgres(ql)?:$/.test(new URL(url).protocol))
     throw new Quit(
       'usage',
-      'the database of the team is no URL like postgresql://user@host/name',
-      'name the variable or file that has it: --database env:NAME',
+      'the team database setting must be a URL like postgresql://user@host/name',
+      'pass the variable or file that contains the URL: --database env:NAME',
     )
   if (isUrl && new URL(url).password !== '')
     throw new Quit(

@@ -48,6 +48,6 @@ export function awayFrom(message: string): Quit {
   return new Quit(
     'unreachable',
     `the database of the team does not answer: ${message}`,
-    'every command without `team` works without it; runbook team start starts the one of this folder',
+    'only `runbook team` commands need the database; runbook team start starts the local database of this folder',
   )
 }

@@ -21,7 +21,7 @@ export async function writeMetrics(url: string, path: string, io: Pick<Io, 'err'
       lastError = ''
     } catch (error) {
       const { message } = error as Error
-      if (message !== lastError) io.err(`no metrics: ${message}\n`)
+      if (message !== lastError) io.err(`could not write the metrics file: ${message}\n`)
       lastError = message
     }
     await sleep(PAUSE_MS)
@@ -39,22 +39,22 @@ export function metricsText(changes: readonly Change[], schedules: readonly Sche
   return [
     metric(
       'runbook_team_changes',
-      'Changes that are not over.',
+      'Number of unfinished changes.',
       stages.map(stage => `{stage="${stage}"} ${changes.filter(change => change.stage === stage).length}`),
     ),
     metric(
       'runbook_team_schedule_wrong',
-      'How much was not as it should be when the schedule last ran.',
+      'Number of problems found by the last run of the schedule.',
       ran.map(schedule => `${labelsOf(schedule)} ${schedule.wrong?.length ?? 0}`),
     ),
     metric(
       'runbook_team_schedule_exit_code',
-      'How runbook ended when the schedule last ran.',
+      'Exit code of the last run of the schedule.',
       ran.map(schedule => `${labelsOf(schedule)} ${schedule.code ?? ''}`),
     ),
     metric(
       'runbook_team_schedule_ended_seconds',
-      'When the schedule last ended, since 1970.',
+      'Unix time at which the last run of the schedule ended.',
       ran.map(schedule => `${labelsOf(schedule)} ${Math.floor(Date.parse(schedule.endedAt ?? '') / 1000)}`),
     ),
   ].join('')

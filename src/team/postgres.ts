@@ -63,7 +63,11 @@ export async function startServer(folder: string): Promise<OwnServer> {
   }
   const url = knownServer(folder)
   if (url === undefined)
-    throw new Quit('usage', `${data} is no database of runbook`, 'name another one with --database')
+    throw new Quit(
+      'usage',
+      `${data} is not a database created by runbook`,
+      'name another one with --database',
+    )
   const as = user === undefined ? '' : 'as the user postgres: '
   return { url, stop: `${as}${join(bin, 'pg_ctl')} -D ${data} stop` }
 }
@@ -86,10 +90,10 @@ async function makeData(folder: string, data: string, user: User | undefined): P
     if (ended.status !== 0)
       throw new Quit(
         'usage',
-        `no database can be made in ${folder}: ${(ended.error?.message ?? ended.stderr).trim()}`,
+        `cannot create a database in ${folder}: ${(ended.error?.message ?? ended.stderr).trim()}`,
         user === undefined
           ? 'or name one with --database'
-          : 'PostgreSQL does not run as root, so the user postgres runs it, who must get into that folder. Be another user, or name a database with --database',
+          : 'PostgreSQL does not run as root, so the user postgres runs it, who needs access to that folder. Run as a non-root user, or name a database with --database',
       )
     const port = await freePort()
     writeFileSync(
@@ -117,7 +121,7 @@ function userOf(): User | undefined {
     throw new Quit(
       'usage',
       'PostgreSQL does not run as root, and there is no user postgres to run it',
-      'be another user, add that one (useradd --system postgres), or name a database with --database',
+      'run as a non-root user, create the user postgres (useradd --system postgres), or name a database with --database',
     )
   }
 }

@@ -203,7 +203,11 @@ async function requireTables(url: string): Promise<void> {
     const { code, message } = error as Error & { readonly code?: string }
     // These codes mean a missing database, schema or table: https://postgresql.org/docs/current/errcodes-appendix.html
     if (code === '3D000' || code === '3F000' || code === '42P01')
-      throw new Quit('usage', 'no worker ever used this database', 'runbook team start begins one')
+      throw new Quit(
+        'usage',
+        'no team worker has set up this database yet',
+        'start a worker with runbook team start',
+      )
     throw awayFrom(message)
   } finally {
     await connection.end()

@@ -121,7 +121,11 @@ export function fileOf(file: string, cwd: string): string {
 export function insideOf(file: string, cwd: string): string {
   const inside = relative(cwd, resolve(cwd, file))
   if (inside.startsWith('..') || isAbsolute(inside))
-    throw new Quit('refused', `${file} is not in ${cwd}`, 'workers have their playbooks below their folder')
+    throw new Quit(
+      'refused',
+      `${file} is not in ${cwd}`,
+      'a team worker only runs playbooks inside its working folder',
+    )
   return inside
 }
 

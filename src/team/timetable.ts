@@ -28,7 +28,8 @@ export function tickOf({ DBOS }: Dbos, command: readonly string[] | undefined, i
         io.err(
           `${schedule.name}: ${result.wrong.length === 0 ? 'all is well again' : result.wrong.join('; ')}\n`,
         )
-        if (problem !== undefined) io.err(`${schedule.name}: nobody was told: ${problem}\n`)
+        if (problem !== undefined)
+          io.err(`${schedule.name}: the notification could not be sent: ${problem}\n`)
       },
       { name: names.tell },
     )
@@ -61,7 +62,7 @@ export async function applySchedules(
     } catch (error) {
       throw new Quit(
         'invalid',
-        `${TEAM_FILE}: 'at' of ${schedule.name}, '${schedule.at}', is no time: ${(error as Error).message}`,
+        `${TEAM_FILE}: 'at' of ${schedule.name}, '${schedule.at}', is not a valid cron expression: ${(error as Error).message}`,
         "as in a crontab: '*/15 * * * *' is every quarter of an hour",
       )
     }

@@ -51,7 +51,7 @@ export async function work(url: string, rulesFrom: string, io: Io): Promise<numb
   await new Promise<void>(resolve => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, resolve)
   })
-  log('stopping; another worker goes on with what is not over\n')
+  log('stopping; another worker will continue the unfinished changes\n')
   await stopAll()
   // Exit without shutting DBOS down, because a shutdown would mark the interrupted workflows as failed.
   process.exit(exits.ok)

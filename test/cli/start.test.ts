@@ -36,7 +36,7 @@ describe('runbook', () => {
     )
     expect(ended).toMatchObject({
       code: 64,
-      stderr: expect.stringContaining('current folder is gone') as string,
+      stderr: expect.stringContaining('current folder no longer exists') as string,
     })
   })
 
@@ -93,7 +93,9 @@ describe('runbook', () => {
     child.stderr?.on('data', (text: Buffer) => (stderr += text.toString()))
     const [code] = (await once(child, 'close')) as [number]
     expect(code).toBe(64)
-    expect(stderr).toMatch(/^runbook: the output could not be written whole: ENOSPC.*\n {2}= help: .*\n$/)
+    expect(stderr).toMatch(
+      /^runbook: the output could not be written completely: ENOSPC.*\n {2}= help: .*\n$/,
+    )
   })
 
   it('ends quietly when nobody reads its output', async () => {

@@ -54,7 +54,7 @@ test.skipIf(noSshd !== undefined)(
 
 test.skipIf(noSshd !== undefined)('a wrong one, or none, is a refused login that names the key', async () => {
   for (const [answer, words] of [
-    ['wrong', 'the passphrase does not fit'],
+    ['wrong', 'the passphrase is wrong'],
     [undefined, 'no passphrase was given'],
   ] as const) {
     const error: unknown = await logIn(answer).catch((reason: unknown) => reason)

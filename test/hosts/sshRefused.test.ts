@@ -31,7 +31,7 @@ test('a changed host key stops everything and shows both fingerprints', async ()
   )
   const unknown = await failure(session(served, { knownHosts: '' }))
   expect(unknown.reason).toBe('hostkey')
-  expect(unknown.message).toContain('not on file')
+  expect(unknown.message).toContain('not in known_hosts')
 })
 
 test('a refused login names what was tried and what the server takes', async () => {
@@ -41,7 +41,7 @@ test('a refused login names what was tried and what the server takes', async () 
   expect(error.reason).toBe('auth')
   expect(error.message).toMatch(/tried given key \(SHA256:.*the server takes publickey/)
   const nothing = await failure(session(served, { privateKeys: [] }))
-  expect(nothing.message).toContain('nothing to log in with')
+  expect(nothing.message).toContain('no key or password was available')
 })
 
 test('an encrypted key asks for its passphrase once; what cannot be read says why', async () => {
@@ -68,7 +68,7 @@ test('an encrypted key asks for its passphrase once; what cannot be read says wh
       )({ ...served.at(toy), identityFile: join(folder, name) }),
     )
   expect((await attempt('encrypted')).message).toContain('no passphrase was given')
-  expect((await attempt('encrypted', 'shut')).message).toContain('does not fit')
+  expect((await attempt('encrypted', 'shut')).message).toContain('passphrase is wrong')
   expect((await attempt('encrypted', 'open')).message).toMatch(/tried .*encrypted \(SHA256/)
   expect(asked).toHaveLength(3)
   expect((await attempt('pkcs8')).message).toContain('ssh-keygen -p')

@@ -83,7 +83,9 @@ export function cases(here: Stage): readonly Case[] {
     },
     {
       name: 'OpenSSH, user certificate',
-      refusal: { ssh2: /a user certificate, which this transport cannot show; set ssh\.transport: openssh/ },
+      refusal: {
+        ssh2: /a user certificate, which the built-in SSH client does not support; set ssh\.transport: openssh/,
+      },
       async run(transport) {
         const [ca, file] = [key(`ca-${transport}`), key(`certified-${transport}`)]
         execFileSync('ssh-keygen', ['-q', '-s', ca, '-I', 'me', '-n', me, '-V', '+1h', `${file}.pub`])
@@ -93,7 +95,7 @@ export function cases(here: Stage): readonly Case[] {
     },
     {
       name: 'OpenSSH, host certificate only',
-      refusal: { ssh2: /only a certificate authority is on file/ },
+      refusal: { ssh2: /known_hosts has only a certificate authority/ },
       async run(transport) {
         const [ca, file] = [key(`hostca-${transport}`), key(`hostkey-${transport}`)]
         execFileSync('ssh-keygen', [

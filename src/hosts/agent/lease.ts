@@ -60,7 +60,7 @@ export class Fenced extends Error {
   override readonly name = 'Fenced'
   readonly host: string
   constructor(host: string) {
-    super(`${host} has another holder by now: nothing was begun there`)
+    super(`${host} is no longer locked by this run: nothing was started there`)
     this.host = host
   }
 }

@@ -70,7 +70,9 @@ export async function attemptsFor(
     }
     const certificate = `${file}-cert.pub`
     if (await isThere(inHome(certificate, home)))
-      unusable.push(`${certificate}: a user certificate, which this transport cannot show; ${USE_OPENSSH}`)
+      unusable.push(
+        `${certificate}: a user certificate, which the built-in SSH client does not support; ${USE_OPENSSH}`,
+      )
   }
 
   const useGiven = options.privateKeys !== undefined && host.identityFile === undefined
@@ -229,13 +231,13 @@ async function readKey(
     text.includes('-----BEGIN PRIVATE KEY-----') ||
     text.includes('-----BEGIN ENCRYPTED PRIVATE KEY-----')
   ) {
-    return `${shown}: a PKCS#8 key, which this transport cannot read; "ssh-keygen -p -f ${shown}" rewrites it in OpenSSH's form`
+    return `${shown}: a PKCS#8 key, which the built-in SSH client cannot read; "ssh-keygen -p -f ${shown}" rewrites it in OpenSSH's form`
   }
   const plain = parsedOnce(text, options, lib)
   if (!(plain instanceof Error))
     return plain.isPrivateKey() ? plain : `${shown}: a public key, not a private one`
   if (/-cert-v01@openssh\.com /.test(text))
-    return `${shown}: a user certificate, which this transport cannot show; ${USE_OPENSSH}`
+    return `${shown}: a user certificate, which the built-in SSH client does not support; ${USE_OPENSSH}`
   if (!/passphrase|encrypted/i.test(plain.message)) {
     const kinds = /unsupported/i.test(plain.message)
       ? ` (a key on a FIDO token needs an agent or ${USE_OPENSSH})`
@@ -252,7 +254,7 @@ async function readKey(
   if (passphrase === undefined)
     return `${shown}: encrypted, and no passphrase was given; load it into an agent with ssh-add, or name one in ssh.passphrase`
   const key = lib.utils.parseKey(text, passphrase)
-  return key instanceof Error ? `${shown}: the passphrase does not fit` : key
+  return key instanceof Error ? `${shown}: the passphrase is wrong` : key
 }
 
 function keyPrint(key: ssh2.ParsedKey): string {

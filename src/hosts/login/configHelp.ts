@@ -2,9 +2,9 @@
 export function configHelp(stderr: string): string | undefined {
   const [, option] = /Bad configuration option: (\S+)/i.exec(stderr) ?? []
   if (option !== undefined)
-    return `This machine's ssh does not know ${option}, which that of another one does (a Mac's UseKeychain). Put "IgnoreUnknown ${option}" into the first line of the file.`
+    return `This machine's ssh does not know ${option}, which is probably meant for another system's ssh (such as UseKeychain on macOS). Put "IgnoreUnknown ${option}" into the first line of the file.`
   if (/Bad owner or permissions/i.test(stderr))
-    return 'ssh takes only files of the user who runs it. In a container, copy the mounted folder (cp -r) to where ~/.ssh should be, or run the container as its owner.'
+    return 'ssh only accepts files owned by the user who runs it. In a container, copy the mounted folder (cp -r) to where ~/.ssh should be, or run the container as its owner.'
   if (/no user exists|you don't exist/i.test(stderr))
     return 'ssh runs only for a user id with an account (/etc/passwd). Use one, or take "transport: openssh" out of the playbook.'
   return undefined

@@ -142,7 +142,7 @@ async function logIn(
         return
       }
       void proxy.failure().then(how => {
-        const what = `${where}: the ProxyCommand is no way to it: ${how ?? error.message}`
+        const what = `${where}: the ProxyCommand failed: ${how ?? error.message}`
         reject(new Unreachable(host.name, 'connect', what, `Try "ssh ${way.address}" on this machine.`))
       })
     }

@@ -37,7 +37,12 @@ export function masterFailure({
   if (/REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed|host key is known/i.test(text))
     return new Unreachable(host, 'hostkey', `${where}: ${hostKeyTrouble(text, log)}`, hostKeyHelp(text))
   if (/marked as revoked|REVOKED HOST KEY/i.test(text))
-    return new Unreachable(host, 'hostkey', `${where}: ${last}`, 'Do not connect. Give the host a new key.')
+    return new Unreachable(
+      host,
+      'hostkey',
+      `${where}: ${last}`,
+      'Do not connect to this host until its revoked SSH host key has been replaced.',
+    )
   const denied = /Permission denied \(([^)]*)\)|Too many authentication failures/.exec(text)
   if (denied !== null) {
     const offered = denied[1]?.split(',') ?? []
@@ -65,10 +70,11 @@ const HELP_SSH = 'Install an OpenSSH client, or take "transport: openssh" out of
 function hostKeyTrouble(text: string, log: string): string {
   const [, type = '', fingerprint = ''] = /Server host key: (\S+) (\S+)/.exec(log) ?? []
   const shows = fingerprint === '' ? '' : `: it shows ${type} ${fingerprint}`
-  if (!/HAS CHANGED/i.test(text)) return `the host key is not on file, or is not the one on file${shows}`
+  if (!/HAS CHANGED/i.test(text))
+    return `the host key is missing from known_hosts or does not match it${shows}`
   const [, file = '', line = ''] = /Offending \S+ (?:key|certificate) in (.+?):(\d+)/.exec(text) ?? []
   const recorded = filedPrint(file, Number(line))
-  return `the host key has changed${shows}, on file is ${recorded === '' ? 'another' : recorded}${file === '' ? '' : ` (${file}:${line})`}`
+  return `the host key has changed${shows}, known_hosts has ${recorded === '' ? 'another key' : recorded}${file === '' ? '' : ` (${file}:${line})`}`
 }
 
 function filedPrint(file: string, line: number): string {
@@ -85,8 +91,8 @@ function filedPrint(file: string, line: number): string {
 
 function hostKeyHelp(text: string): string {
   return /HAS CHANGED/i.test(text)
-    ? 'Somebody may be in between. If the host was rebuilt, compare the fingerprint on its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), then take the old key out with ssh-keygen -R.'
-    : "Compare the fingerprint on the host's console, then put the key on file with ssh-keyscan. Or set ssh.hostKeys: accept-new."
+    ? 'This may be a man-in-the-middle attack. If the host was rebuilt, compare the fingerprint on its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), then take the old key out with ssh-keygen -R.'
+    : "Compare the fingerprint on the host's console, then add the key to known_hosts with ssh-keyscan. Or set ssh.hostKeys: accept-new."
 }
 
 function triedKeys(log: string): string[] {

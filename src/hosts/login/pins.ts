@@ -18,13 +18,13 @@ export function checkPin(
     return new Unreachable(
       host,
       'hostkey',
-      `${where}: nobody can say whether this is the host that the plan was made with: it shows ${presented}, the plan saw a key of another kind, ${pinned}`,
-      'ssh-keyscan shows all its keys. Where that one is among them put it on file here, too, and the host is asked for it. If not, it was rebuilt, or somebody is in between.',
+      `${where}: cannot verify that this is the host that the plan was made with: it shows ${presented}, the plan saw a key of another kind, ${pinned}`,
+      'ssh-keyscan shows all its keys. If the key from the plan is among them, add it to known_hosts on this machine. If not, the host was rebuilt or this is a man-in-the-middle attack.',
     )
   return new Unreachable(
     host,
     'hostkey',
     `${where}: this is not the host that the plan was made with: it shows ${presented ?? 'a key that could not be read'}, the plan saw ${pinned}`,
-    'If the host was rebuilt, or has a new key, make a new plan. If not, somebody may be in between.',
+    'If the host was rebuilt, or has a new key, make a new plan. If not, this may be a man-in-the-middle attack.',
   )
 }

@@ -80,7 +80,7 @@ export function loginRefused(
   }: Pick<Asked, 'host' | 'where' | 'tried' | 'offered' | 'wantsMore' | 'unusable'>,
   serverText: string,
 ): Unreachable {
-  const ways = tried.length === 0 ? 'there was nothing to log in with' : `tried ${tried.join(', ')}`
+  const ways = tried.length === 0 ? 'no key or password was available' : `tried ${tried.join(', ')}`
   const takes = offered.length === 0 ? '' : `; the server takes ${offered.join(', ')}`
   const notes = unusable.length === 0 ? '' : `; not usable: ${unusable.join('; ')}`
   const why = serverText === '' ? '' : ` (${serverText})`
@@ -88,7 +88,7 @@ export function loginRefused(
     return new Unreachable(
       host,
       'auth',
-      `${where}: the server took the first way to log in and wants a second one (${offered.join(', ')})${why}: ${ways}${notes}`,
+      `${where}: the server accepted the first authentication method and requires a second one (${offered.join(', ')})${why}: ${ways}${notes}`,
       HELP.secondWay,
     )
   return new Unreachable(
@@ -129,15 +129,15 @@ export const HELP = {
   banner:
     'Check that an SSH server listens on this port (it may be hung or out of memory), and that it takes modern algorithms.',
   algorithms:
-    'The server takes none of the algorithms of this transport, as one that insists on post-quantum key exchange. In the playbook, set ssh.transport: openssh.',
+    "The server accepts none of the built-in SSH client's algorithms; it may require post-quantum key exchange. In the playbook, set ssh.transport: openssh.",
   slowLogin: "Check the host's name service and PAM; a login that waits for DNS is the usual cause.",
   brokenLogin:
     "Try again. If it stays so, the server's log says why it hung up (an account that is locked, a login that crashes).",
   turnedAway:
     'The SSH server limits how many may log in at once (MaxStartups), or its log says why it hung up. Try again.',
   penalty:
-    'It keeps an address out for a while after failed or broken logins (PerSourcePenalties, from OpenSSH 9.8), or too many log in at once (MaxStartups). Wait some minutes; its log says which.',
+    'The SSH server blocks an address for a while after failed or broken logins (PerSourcePenalties, from OpenSSH 9.8), or too many log in at once (MaxStartups). Wait some minutes; its log says which.',
   secondWay:
-    "Name what it asks for as this host's password in the playbook: 'password: prompt:Code' asks you once, 'password: cmd:PROGRAM' takes what a program prints.",
+    "Set the second factor as this host's password in the playbook: 'password: prompt:Code' asks you once, 'password: cmd:PROGRAM' takes what a program prints.",
   auth: 'Check user and identityFile in the playbook, and ~/.ssh/authorized_keys on the host.',
 }

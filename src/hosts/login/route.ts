@@ -53,7 +53,7 @@ export async function routeTo(host: Host, options: SshOptions, home: string): Pr
   const unusable: string[] = []
   const expand = (text: string): string[] => {
     const expanded = expandTokens(text, tokens)
-    if (expanded === undefined) unusable.push(`${text}: a token in it is not known here; ${USE_OPENSSH}`)
+    if (expanded === undefined) unusable.push(`${text}: it contains an unsupported % token; ${USE_OPENSSH}`)
     return expanded === undefined
       ? []
       : [expanded.replaceAll(/\$\{(\w+)\}/g, (_, name: string) => process.env[name] ?? '')]
@@ -63,7 +63,9 @@ export async function routeTo(host: Host, options: SshOptions, home: string): Pr
       ? [{ file: host.identityFile, wanted: true }]
       : (config?.identityFiles ?? DEFAULT_KEYS).flatMap(expand).map(file => ({ file, wanted: false }))
   for (const file of host.identityFile === undefined ? (config?.certificateFiles ?? []) : [])
-    unusable.push(`${file}: a user certificate, which this transport cannot show; ${USE_OPENSSH}`)
+    unusable.push(
+      `${file}: a user certificate, which the built-in SSH client does not support; ${USE_OPENSSH}`,
+    )
   const proxy = proxyOf(host, config, tokens)
   return {
     address,
@@ -122,7 +124,7 @@ function refuseBeyond(host: Host, config: SshConfig): void {
   throw new Unreachable(
     host.name,
     'connect',
-    `${host.name}: OpenSSH's configuration says "${unsupported.join('", "')}" for ${config.asked}, which this transport cannot follow and must not ignore`,
+    `${host.name}: OpenSSH's configuration says "${unsupported.join('", "')}" for ${config.asked}, which the built-in SSH client does not support and cannot safely ignore`,
     `In the playbook, ${USE_OPENSSH}.`,
   )
 }
@@ -166,7 +168,7 @@ function proxyOf(
     'connect',
     unsafeValue === undefined
       ? `${host.name}: a token in ProxyCommand "${config.proxyCommand}" is not known here`
-      : `${host.name}: ${JSON.stringify(unsafeValue)} will not be put into the shell line of a ProxyCommand`,
+      : `${host.name}: ${JSON.stringify(unsafeValue)} contains characters that are unsafe in a ProxyCommand`,
     unsafeValue === undefined ? `In the playbook, ${USE_OPENSSH}.` : 'Give the host a plain name and user.',
   )
 }

@@ -187,7 +187,7 @@ function jumpOf(host: Host, via: readonly string[], options: SshOptions): Host {
 }
 
 function circle(host: string, via: readonly string[]): Unreachable {
-  const text = `the jump hosts go in a circle: ${via.join(' through ')}`
+  const text = `the jump hosts form a cycle: ${via.join(' through ')}`
   return new Unreachable(host, 'connect', text, 'Take one "jump" (or ProxyJump) away.')
 }
 

@@ -63,7 +63,7 @@ export function becomeRoot(
     }
     const timer = setTimeout(() => {
       const last = err.trim() === '' ? 'it said nothing' : `its last words: ${err.trim().slice(-200)}`
-      const reason = `sudo came to no end within ${String(limitMs / 1000)} s (${last}); it may ask for something else than the password, or wait for a name service`
+      const reason = `sudo did not finish within ${String(limitMs / 1000)} s (${last}); it may ask for something else than the password, or wait for a name service`
       settle(() => {
         reject(refused(host, reason))
       })
@@ -85,7 +85,7 @@ export function refused(host: Host, reason: string): Unreachable {
   return new Unreachable(
     host.name,
     'sudo',
-    `${host.name}: ${host.user} cannot become root: ${reason === '' ? 'sudo ended without a word' : reason}`,
+    `${host.name}: ${host.user} cannot become root: ${reason === '' ? 'sudo exited without a message' : reason}`,
     `Check "sudo" of this host in the playbook (none, nopasswd, or password with "sudoPassword") and what "sudo -l -U ${host.user}" says there.`,
   )
 }

@@ -56,25 +56,25 @@ export function trustFiles(extraLines = ''): Trust {
       switch (verdict.why) {
         case 'changed':
           return {
-            message: `the host key of ${name} has changed: it shows ${shown}, on file is ${verdict.expected.map(shownLine).join(' and ')} (${places})`,
-            help: `Somebody may be in between. If the host was rebuilt, compare the fingerprint on its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), then: ssh-keygen -R '${name}'`,
+            message: `the host key of ${name} has changed: it shows ${shown}, known_hosts has ${verdict.expected.map(shownLine).join(' and ')} (${places})`,
+            help: `This may be a man-in-the-middle attack. If the host was rebuilt, compare the fingerprint on its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), then: ssh-keygen -R '${name}'`,
           }
         case 'revoked':
           return {
             message: `the host key of ${name}, ${shown}, is marked @revoked (${places})`,
-            help: 'Do not connect. Give the host a new key.',
+            help: 'Do not connect to this host until its revoked SSH host key has been replaced.',
           }
         case 'authority':
           return {
-            message: `only a certificate authority is on file for ${name} (${places}), and this transport cannot check host certificates`,
-            help: `In the playbook, ${USE_OPENSSH}. Or put the plain key on file after comparing its fingerprint ${fingerprint(key)}: ${scan} >> ${first ?? '~/.ssh/known_hosts'}`,
+            message: `known_hosts has only a certificate authority for ${name} (${places}), and this transport cannot check host certificates`,
+            help: `In the playbook, ${USE_OPENSSH}. Or add the plain key to known_hosts after comparing its fingerprint ${fingerprint(key)}: ${scan} >> ${first ?? '~/.ssh/known_hosts'}`,
           }
         case 'unknown':
           break
       }
       if (route.hostKeys !== 'accept-new') {
         return {
-          message: `the host key of ${name} is not on file: it shows ${shown}`,
+          message: `the host key of ${name} is not in known_hosts: it shows ${shown}`,
           help: `Compare the fingerprint on the host's console, then: ${scan} >> ${first ?? '~/.ssh/known_hosts'}. Or set ssh.hostKeys: accept-new.`,
         }
       }
@@ -84,8 +84,8 @@ export function trustFiles(extraLines = ''): Trust {
           append(first, line)
         } catch (error) {
           return {
-            message: `the new host key of ${name} could not be put on file: ${error instanceof Error ? error.message : String(error)}`,
-            help: `Make ${first} writable, or name another file in ssh.knownHosts of the playbook, as where ~/.ssh is mounted read-only.`,
+            message: `the new host key of ${name} could not be added to known_hosts: ${error instanceof Error ? error.message : String(error)}`,
+            help: `Make ${first} writable, or name another file in ssh.knownHosts of the playbook (needed if ~/.ssh is mounted read-only).`,
           }
         }
       }

@@ -63,7 +63,7 @@ export function createLink(
             name,
             'lost',
             `the connection to ${name} was lost and could not be made again within ${String(options.reconnectSeconds)} s: ${error.message}`,
-            'What was running there goes on by itself. When the host can be reached again, resume: it is picked up where it is.',
+            'Commands already started on the host keep running. When the host is reachable again, resume the run to pick them up.',
           )
         }
         await pause(Math.min(5000, 100 * 2 ** tries))

@@ -231,12 +231,12 @@ async function exec(link: Link, line: Line, options: ExecOptions, host: string):
       case 'gone':
         return finish(
           undefined,
-          'the command was started, and is gone without an exit code (killed, or the host went down): nobody knows how far it got',
+          'the command was started, and is gone without an exit code (killed, or the host went down): its progress is unknown',
         )
       case 'restarted':
         return finish(
           undefined,
-          'the host was started anew after the command was sent: nobody knows whether it had begun, and how far it got',
+          'the host rebooted after the command was sent: it is unknown whether the command started and how far it got',
         )
       case 'fenced':
         throw new Fenced(host)
@@ -249,7 +249,7 @@ async function exec(link: Link, line: Line, options: ExecOptions, host: string):
         if (started) {
           return finish(
             undefined,
-            'the command was started, and the host knows no more of it (it went down before its disk had that, or was set back): nobody knows how far it got',
+            'the command was started, but the host has no record of it (the host crashed before saving the record, or was restored from a snapshot): its progress is unknown',
           )
         }
         if (performance.now() > startedBy) {
@@ -257,7 +257,7 @@ async function exec(link: Link, line: Line, options: ExecOptions, host: string):
           if (await callOff({ probe: (lines, limits) => probe(link, lines, limits) }, options.job))
             return finish(
               126,
-              `the command was not started: its host did not come to it within ${String(START_MS / 1000)} s, and will not any more`,
+              `the command was not started: the host did not get to it within ${String(START_MS / 1000)} s, and will not any more`,
             )
           startedBy = Number.POSITIVE_INFINITY
         }
@@ -279,7 +279,7 @@ async function whoAborted(link: Link, job: string): Promise<string> {
   const line: Line = { argv: ['sh', '-c', script, 'runbook-aborted', jobFolder(job)], env: {} }
   const [result] = await probe(link, [line], { timeoutMs: 10_000 })
   const note = result?.stdout.trim() ?? ''
-  return `${note === '' ? 'ended by hand' : note}: nobody knows how far it got`
+  return `${note === '' ? 'ended by hand' : note}: its progress is unknown`
 }
 
 async function write(

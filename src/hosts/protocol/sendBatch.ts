@@ -226,14 +226,14 @@ function hearing(): Hearing {
             code: 126,
             ...streams,
             stderr: stderrWithNote(
-              'the command was not started: nothing could be noted on the host (is its disk full?)',
+              'the command was not started: its job record could not be written on the host (is its disk full?)',
             ),
           }
         default:
           return {
             code: undefined,
             ...streams,
-            stderr: stderrWithNote('the command was begun, and nobody saw how it ended'),
+            stderr: stderrWithNote('the command was started, but its result is unknown'),
           }
       }
     },

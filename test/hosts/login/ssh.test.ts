@@ -188,7 +188,9 @@ test('a read-only session lets questions through and nothing else', async () => 
   const host = toyHost()
   const look = await readonly(host.connect)(toy)
   expect(await look.probe([{ argv: ['x'], env: {} }], { timeoutMs: 1 })).toHaveLength(1)
-  await expect(look.exec({ argv: ['rm'], env: {} }, { job: 'j', ...quiet })).rejects.toThrow(/may only look/)
-  await expect(look.write('/f', Buffer.from(''), '0644')).rejects.toThrow(/may only look/)
+  await expect(look.exec({ argv: ['rm'], env: {} }, { job: 'j', ...quiet })).rejects.toThrow(
+    /read-only session/,
+  )
+  await expect(look.write('/f', Buffer.from(''), '0644')).rejects.toThrow(/read-only session/)
   expect([host.ran.length, host.files.size]).toEqual([0, 0])
 })

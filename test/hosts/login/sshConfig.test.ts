@@ -121,7 +121,7 @@ test.skipIf(noSsh !== undefined)('a ProxyCommand has its tokens put in', async (
   // This ssh refuses such a user itself; older ones do not.
   const config = () => Promise.resolve(parseSshConfig('hostname p1\nproxycommand nc %r\n', 'p1'))
   const evil = routeTo(host('p1', { user: '$(id)' }), options({ open: {}, config }), '/')
-  await expect(evil).rejects.toThrow('will not be put into the shell line')
+  await expect(evil).rejects.toThrow('unsafe in a ProxyCommand')
 })
 
 test.skipIf(noSsh !== undefined)('nobody is named: the default of the playbook holds', async () => {

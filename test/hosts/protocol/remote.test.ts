@@ -132,7 +132,7 @@ test.each([
 test('a job that its host forgot while it ran, since it lost its power, is not waited for to the time limit', async () => {
   const exit = await run(scripted([['run'], ['wait']]))
   expect(exit.code).toBeUndefined()
-  expect(exit.stderr).toContain('nobody knows how far it got')
+  expect(exit.stderr).toContain('its progress is unknown')
 })
 
 test('as long as nobody knows whether the host heard, the whole message is sent again', async () => {
@@ -151,7 +151,7 @@ test('a command is not sent again to a host that was started anew: it may have f
   const script = scripted(['lost', ['0']], true, '0.00 0.00')
   const exit = await run(script)
   expect(exit.code).toBeUndefined()
-  expect(exit.stderr).toContain('started anew')
+  expect(exit.stderr).toContain('rebooted')
   expect(script.sent.map(kinds)).toEqual([['job', 'follow'], ['probe']])
 })
 
@@ -171,7 +171,7 @@ test('so it is where this machine slept while the host was started anew', async 
   const realMs = Date.now()
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => realMs + (asleepMs += 300_000))
   try {
-    expect((await run(scripted(['lost', ['0']], true, '120.00 0.00'))).stderr).toContain('started anew')
+    expect((await run(scripted(['lost', ['0']], true, '120.00 0.00'))).stderr).toContain('rebooted')
   } finally {
     clock.mockRestore()
   }
@@ -199,7 +199,7 @@ test.each([
 
 test.each([
   [['late', '143'], 124, 'stopped after 5 s'],
-  [['gone'], undefined, 'nobody knows how far it got'],
+  [['gone'], undefined, 'its progress is unknown'],
   [['none'], 126, 'was not started'],
 ] as const)('the state %s is exit %s', async (state, code, note) => {
   const lines: string[] = []
