@@ -60,6 +60,9 @@ export function serveShell(
     channel.write(mark(nonce, words))
     channel.stderr.write(mark(nonce, words))
   }
+  const endCall = ({ id }: { readonly id: number }, ...status: readonly string[]): void => {
+    writeMarker('e', String(id), ...status)
+  }
   const writeOutput = (stdout: string | Uint8Array, stderr: string | Uint8Array): void => {
     if (gone) return
     if (stdout.length > 0) channel.write(stdout)
@@ -68,6 +71,8 @@ export function serveShell(
 
   const handleCall = async (call: Call): Promise<void> => {
     const session = await connected
+    // A `take` call writes its own start marker, once the channel is ready for raw bytes.
+    if ('id' in call && call.call !== 'take') writeMarker('b', String(call.id))
     switch (call.call) {
       case 'hello':
         nonce = call.nonce
@@ -77,15 +82,13 @@ export function serveShell(
         if (!RARE_SCRIPT.includes(call.text)) stop('this is not the prelude of this version')
         return
       case 'probe': {
-        writeMarker('b', String(call.id))
         const [exit] = await session.probe([call.line], { timeoutMs: (call.seconds || 30) * 1000 })
         if (exit === undefined) throw new Error('no answer')
         writeOutput(exit.stdout, exit.stderr)
-        writeMarker('e', String(call.id), String(exit.code ?? 137))
+        endCall(call, String(exit.code ?? 137))
         return
       }
       case 'paths': {
-        writeMarker('b', String(call.id))
         const lines = call.paths.map((path, i) => ({
           argv: pathLook(i < call.files ? 'file' : 'path', path),
           env: {},
@@ -98,42 +101,38 @@ export function serveShell(
             writeOutput(`${stat}|${path}\n${sum === '' ? '' : sum.replace(/-$/, `${path}\n`)}`, '')
           else writeOutput('', stderr)
         }
-        writeMarker('e', String(call.id), '0')
+        endCall(call, '0')
         return
       }
       case 'job': {
-        writeMarker('b', String(call.id))
         if (jobs.get(call.name)?.exit !== undefined || !jobs.has(call.name))
           jobs.set(call.name, begin(session, call.name, call.line, call.seconds, fence))
         fence = undefined
-        writeMarker('e', String(call.id), '0')
+        endCall(call, '0')
         return
       }
       case 'follow': {
-        writeMarker('b', String(call.id))
         const job = jobs.get(call.name)
         const limitMs = 1000 * call.delays.reduce((sum, delay) => sum + delay, 0)
         if (job !== undefined) await settled(job.done, limitMs)
         if (job?.failed instanceof Fenced) {
           jobs.delete(call.name)
-          writeMarker('e', String(call.id), 'fenced')
+          endCall(call, 'fenced')
           return
         }
         if (job?.failed !== undefined) throw job.failed
         writeOutput(after(job?.exit?.stdout, call.out), after(job?.exit?.stderr, call.err))
-        writeMarker('e', String(call.id), ...state(job))
+        endCall(call, ...state(job))
         return
       }
       case 'open':
-        writeMarker('b', String(call.id))
         file = { path: call.path, mode: call.mode, parts: [] }
-        writeMarker('e', String(call.id), '0')
+        endCall(call, '0')
         return
       case 'data':
         file?.parts.push(call.bytes)
         return
       case 'close': {
-        writeMarker('b', String(call.id))
         const written = file
         file = undefined
         const callFence = fence
@@ -144,10 +143,10 @@ export function serveShell(
               ? undefined
               : await session.write(written.path, Buffer.concat(written.parts), written.mode, callFence)
           writeOutput(exit?.stdout ?? '', exit?.stderr ?? '')
-          writeMarker('e', String(call.id), String(exit?.code ?? 1))
+          endCall(call, String(exit?.code ?? 1))
         } catch (error) {
           if (!(error instanceof Fenced)) throw error
-          writeMarker('e', String(call.id), String(FENCED_CODE))
+          endCall(call, String(FENCED_CODE))
         }
         return
       }
@@ -186,30 +185,26 @@ export function serveShell(
         return
       }
       case 'lease': {
-        writeMarker('b', String(call.id))
         const status = await session.lease?.(call.act)
         writeOutput(status === undefined ? '' : showLease(status), status?.trouble ?? '')
-        writeMarker('e', String(call.id), status === undefined || status.trouble !== undefined ? '1' : '0')
+        endCall(call, status === undefined || status.trouble !== undefined ? '1' : '0')
         return
       }
       case 'audit': {
-        writeMarker('b', String(call.id))
         writeOutput((await session.audit?.(call.lines)) ?? '', '')
-        writeMarker('e', String(call.id), '0')
+        endCall(call, '0')
         return
       }
       case 'keep': {
-        writeMarker('b', String(call.id))
         const kept = await session.keep?.(call.act)
         writeOutput(kept ?? '', '')
-        writeMarker('e', String(call.id), kept === undefined ? '1' : '0')
+        endCall(call, kept === undefined ? '1' : '0')
         return
       }
       case 'read': {
-        writeMarker('b', String(call.id))
         const piece = await session.read?.(call.path, call.from, call.blocks)
         writeOutput(piece?.bytes ?? '', '')
-        writeMarker('e', String(call.id), piece === undefined ? '2' : '0', String(piece?.size ?? 0))
+        endCall(call, piece === undefined ? '2' : '0', String(piece?.size ?? 0))
         return
       }
       case 'take': {
@@ -224,10 +219,10 @@ export function serveShell(
         try {
           const exit = await session.take?.(call.path, call.from, bytes, call.mode, callFence)
           writeOutput('', exit?.stderr ?? '')
-          writeMarker('e', String(call.id), String(exit?.code ?? 1))
+          endCall(call, String(exit?.code ?? 1))
         } catch (error) {
           if (!(error instanceof Fenced)) throw error
-          writeMarker('e', String(call.id), String(FENCED_CODE))
+          endCall(call, String(FENCED_CODE))
         }
       }
     }

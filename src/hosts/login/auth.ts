@@ -1,9 +1,9 @@
-import { createHash } from 'node:crypto'
 import { access, readFile } from 'node:fs/promises'
 import type ssh2 from 'ssh2'
 import { decodeText } from '../../plan/encoding.ts'
 import type { Host } from '../../plan/step.ts'
 import type { Handler, OwnKey } from './pipelined.ts'
+import { fingerprint } from './knownHosts.ts'
 import type { SshOptions } from './options.ts'
 import { inHome, type Route, USE_OPENSSH } from './route.ts'
 
@@ -26,8 +26,7 @@ export interface Attempts {
 
 /**
  * Lists the authentication attempts for a host, in order:
- * 1. Keys: the playbook's `identityFile` if set, else `options.privateKeys`, else the agent and OpenSSH's identity
- * files.
+ * 1. Keys: the playbook's `identityFile` if set, else `options.privateKeys`, else the agent and key files.
  * 2. The password, if set, both as password and as keyboard-interactive authentication.
  * @param mayPrompt also ask for passphrases of keys that the playbook does not name
  */
@@ -47,7 +46,7 @@ export async function attemptsFor(
   const addKey = (shown: string, key: ssh2.ParsedKey): void => {
     attempts.push({
       method: 'publickey',
-      shown: `${shown} (${keyPrint(key)})`,
+      shown: `${shown} (${fingerprint(key.getPublicSSH())})`,
       auth: { type: 'publickey', username, key: key as never },
     })
   }
@@ -100,37 +99,35 @@ export async function attemptsFor(
     }
     for (const { file, wanted } of route.identities) await addFile(file, wanted)
   }
-  if (host.password !== undefined) {
-    const password = await options.secret(host.password.secret)
-    let isPasswordSent = false
-    attempts.push(
-      { method: 'password', shown: 'the password', auth: { type: 'password', username, password } },
-      {
-        method: 'keyboard-interactive',
-        shown: 'the password (keyboard-interactive)',
-        auth: {
-          type: 'keyboard-interactive',
-          username,
-          prompt: (_name, _instructions, _lang, prompts, finish) => {
-            finish(
-              prompts.map(({ prompt, echo }) => {
-                if (echo !== true && !isPasswordSent) {
-                  isPasswordSent = true
-                  return password
-                }
-                // A second prompt asks for a one-time code or a new password, so the password is not sent again.
-                unusable.push(
-                  `the server also asks ${JSON.stringify(prompt.trim())}, which runbook cannot answer`,
-                )
-                return ''
-              }),
-            )
-          },
-        },
-      },
-    )
-  }
+  if (host.password !== undefined)
+    attempts.push(...passwordAttempts(username, await options.secret(host.password.secret), unusable))
   return { attempts, unusable, locked }
+}
+
+/** Prompts that cannot be answered are appended to `unusable`, for the error message. */
+function passwordAttempts(username: string, password: string, unusable: string[]): Attempt[] {
+  let isPasswordSent = false
+  const answer = ({ prompt, echo }: ssh2.Prompt): string => {
+    if (echo !== true && !isPasswordSent) {
+      isPasswordSent = true
+      return password
+    }
+    // A second prompt asks for a one-time code or a new password, so the password is not sent again.
+    unusable.push(`the server also asks ${JSON.stringify(prompt.trim())}, which runbook cannot answer`)
+    return ''
+  }
+  return [
+    { method: 'password', shown: 'the password', auth: { type: 'password', username, password } },
+    {
+      method: 'keyboard-interactive',
+      shown: 'the password (keyboard-interactive)',
+      auth: {
+        type: 'keyboard-interactive',
+        username,
+        prompt: (_name, _instructions, _lang, prompts, finish) => finish(prompts.map(answer)),
+      },
+    },
+  ]
 }
 
 /** Returns an agent that offers the keys of the given files first, because servers disconnect after a few wrong keys. */
@@ -255,10 +252,6 @@ async function readKey(
     return `${shown}: encrypted, and no passphrase was given; load it into an agent with ssh-add, or name one in ssh.passphrase`
   const key = lib.utils.parseKey(text, passphrase)
   return key instanceof Error ? `${shown}: the passphrase is wrong` : key
-}
-
-function keyPrint(key: ssh2.ParsedKey): string {
-  return `SHA256:${createHash('sha256').update(key.getPublicSSH()).digest('base64').replace(/=+$/, '')}`
 }
 
 export interface AuthLog {

@@ -41,6 +41,77 @@ export async function openMaster(host: Host, options: SshOptions, context: Maste
   const user = (unsetFields.includes('user') ? config?.user : undefined) ?? host.user
   const where = `${host.name} (${user}@${config?.hostname ?? host.address}, by ssh)`
   const sudoPassword = typeof host.sudo === 'object' ? await options.secret(host.sudo.secret) : undefined
+  const { code, late } = await startMasterProcess(program, host, user, options, context, [
+    '-S',
+    control,
+    '-v',
+    '-E',
+    log,
+  ])
+  const logText = readLog(log)
+  if (code !== 0)
+    throw masterFailure({
+      host: host.name,
+      where,
+      code,
+      late,
+      said: logText,
+      seconds: options.connectTimeoutSeconds,
+    })
+  const { hostKey } = parseLog(logText)
+  const socketArgs = ['-F', 'none', '-S', control]
+  const mux = [...socketArgs, '-o', 'ControlMaster=no', '-o', 'ProxyCommand=false', '-o', 'LogLevel=ERROR']
+  let closed = false
+  const exit = [...socketArgs, '-O', 'exit', 'master']
+  // Stop the ControlMaster when this process exits.
+  const cancelExitTask = room.atExit(() => spawnSync(program, exit, { stdio: 'ignore', timeout: 1000 }))
+  const close = async (): Promise<void> => {
+    if (closed) return
+    closed = true
+    cancelExitTask()
+    await promisify(execFile)(program, exit, { timeout: 5000 }).catch(() => undefined)
+  }
+  const pinError = checkPin(host.name, where, hostKey, options.pins)
+  if (pinError !== undefined) {
+    await close()
+    throw pinError
+  }
+
+  const shell = (): Promise<Shell> => {
+    const channel = channelOf(program, [...mux, '-T', 'master', bootCommand(host.sudo)])
+    return openShellOnChannel(channel, { ...host, user }, sudoPassword, options, stderr => {
+      if (/refused by peer|open failed/i.test(stderr)) return new NoRoom(stderr)
+      if (!isAlive()) closed = true
+      return new ShellLost(false, closed ? '' : stderr)
+    })
+  }
+  const isAlive = (): boolean =>
+    spawnSync(program, [...socketArgs, '-O', 'check', 'master'], {
+      stdio: 'ignore',
+      timeout: 2000,
+    }).status === 0
+
+  return {
+    shell,
+    forward: (to, port) =>
+      Promise.resolve(channelOf(program, [...mux, '-W', `[${to}]:${String(port)}`, 'master'])),
+    proxyCommand: [program, ...mux, '-W', '[%h]:%p', 'master'].map(quote).join(' '),
+    closed: () => closed,
+    close,
+    ...(hostKey !== undefined && { hostKey }),
+  }
+}
+
+/** Runs `ssh -f` until it has logged in or failed. The timeout is paused while a prompt waits for its answer. */
+async function startMasterProcess(
+  program: string,
+  host: Host,
+  user: string,
+  options: SshOptions,
+  context: MasterMeans,
+  extraArgs: readonly string[],
+): Promise<{ code: number | string; late: boolean }> {
+  const { room, config } = context
   const limitMs = 3000 * options.connectTimeoutSeconds
   let late = false
   let child: ChildProcess | undefined
@@ -61,7 +132,7 @@ export async function openMaster(host: Host, options: SshOptions, context: Maste
     }
   })
   restartTimer()
-  const args = [...masterWords(host, user, options, context), '-S', control, '-v', '-E', log, '-N', '-f']
+  const args = [...masterWords(host, user, options, context), ...extraArgs, '-N', '-f']
   const address = host.address.replace(/^\[(.*)\]$/, '$1')
   const code = await new Promise<number | string>(resolve => {
     // Detach `ssh` from the terminal, so that it neither receives Ctrl-C nor prompts there.
@@ -75,92 +146,40 @@ export async function openMaster(host: Host, options: SshOptions, context: Maste
   })
   clearTimeout(timer)
   askpass.end()
-  const logText = readLog(log)
-  if (code !== 0)
-    throw masterFailure({
-      host: host.name,
-      where,
-      code,
-      late,
-      said: logText,
-      seconds: options.connectTimeoutSeconds,
-    })
-  const { hostKey } = parseLog(logText)
-  const mux = [
-    '-F',
-    'none',
-    '-S',
-    control,
-    '-o',
-    'ControlMaster=no',
-    '-o',
-    'ProxyCommand=false',
-    '-o',
-    'LogLevel=ERROR',
-  ]
-  let closed = false
-  const exit = ['-F', 'none', '-S', control, '-O', 'exit', 'master']
-  // Stop the ControlMaster when this process exits.
-  const cancelExitTask = room.atExit(() => spawnSync(program, exit, { stdio: 'ignore', timeout: 1000 }))
-  const close = async (): Promise<void> => {
-    if (closed) return
-    closed = true
-    cancelExitTask()
-    await promisify(execFile)(program, exit, { timeout: 5000 }).catch(() => undefined)
-  }
-  const pinError = checkPin(host.name, where, hostKey, options.pins)
-  if (pinError !== undefined) {
-    await close()
-    throw pinError
-  }
+  return { code, late }
+}
 
-  const shell = async (): Promise<Shell> => {
-    const channel = channelOf(program, [...mux, '-T', 'master', bootCommand(host.sudo)])
-    const lost = (noise: string): Error => {
-      if (/refused by peer|open failed/i.test(noise)) return new NoRoom(noise)
-      if (!isAlive()) closed = true
-      return new ShellLost(false, closed ? '' : noise)
-    }
-    let noise = ''
-    const collectStderr = (chunk: Buffer): void =>
-      void (noise = (noise + chunk.toString('utf8')).slice(-2000))
-    channel.stderr.on('data', collectStderr)
-    const ended = new Promise<never>((_, reject) => {
-      channel.once('close', () => {
-        const rejectAsLost = (): void => {
-          clearTimeout(timer)
-          channel.stderr.off('end', rejectAsLost)
-          reject(lost(noise.trim()))
-        }
-        // The error text on stderr often arrives after the close event, so wait up to a second for the text.
-        const timer = setTimeout(rejectAsLost, 1000)
-        if (channel.stderr.readableEnded) rejectAsLost()
-        else channel.stderr.once('end', rejectAsLost)
-      })
+/** Waits for the remote shell's first output. If the channel closes first, rejects with `explainClose(stderr)`. */
+async function openShellOnChannel(
+  channel: ShellChannel,
+  host: Host,
+  sudoPassword: string | undefined,
+  options: SshOptions,
+  explainClose: (stderr: string) => Error,
+): Promise<Shell> {
+  let noise = ''
+  const collectStderr = (chunk: Buffer): void => void (noise = (noise + chunk.toString('utf8')).slice(-2000))
+  channel.stderr.on('data', collectStderr)
+  const ended = new Promise<never>((_, reject) => {
+    channel.once('close', () => {
+      const rejectAsLost = (): void => {
+        clearTimeout(timer)
+        channel.stderr.off('end', rejectAsLost)
+        reject(explainClose(noise.trim()))
+      }
+      // The error text on stderr often arrives after the close event, so wait up to a second for the text.
+      const timer = setTimeout(rejectAsLost, 1000)
+      if (channel.stderr.readableEnded) rejectAsLost()
+      else channel.stderr.once('end', rejectAsLost)
     })
-    ended.catch(() => undefined)
-    await Promise.race([becomeRoot({ ...host, user }, channel, sudoPassword), ended])
-    const firstOutput = new Promise(resolve => channel.once('data', resolve))
-    const opened = openShell(channel, randomBytes(16).toString('hex'), options.env)
-    await Promise.race([firstOutput, ended])
-    channel.stderr.removeListener('data', collectStderr)
-    return opened
-  }
-  const isAlive = (): boolean =>
-    spawnSync(program, ['-F', 'none', '-S', control, '-O', 'check', 'master'], {
-      stdio: 'ignore',
-      timeout: 2000,
-    }).status === 0
-
-  return {
-    shell,
-    forward: (to, port) =>
-      Promise.resolve(channelOf(program, [...mux, '-W', `[${to}]:${String(port)}`, 'master'])),
-    proxyCommand: [program, ...mux, '-W', '[%h]:%p', 'master'].map(quote).join(' '),
-    closed: () => closed,
-    close,
-    ...(hostKey !== undefined && { hostKey }),
-  }
+  })
+  ended.catch(() => undefined)
+  await Promise.race([becomeRoot(host, channel, sudoPassword), ended])
+  const firstOutput = new Promise(resolve => channel.once('data', resolve))
+  const opened = openShell(channel, randomBytes(16).toString('hex'), options.env)
+  await Promise.race([firstOutput, ended])
+  channel.stderr.removeListener('data', collectStderr)
+  return opened
 }
 
 function masterWords(

@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { configHelp } from './configHelp.ts'
+import { fingerprint as fingerprintOfKey } from './knownHosts.ts'
 import { HELP, hungUp, loginRefused } from './refusal.ts'
 import { Unreachable } from '../session.ts'
 
@@ -83,7 +83,7 @@ function filedPrint(file: string, line: number): string {
     const at = text.findIndex(word => /^(ssh-|ecdsa-|sk-)/.test(word))
     const key = Buffer.from(text[at + 1] ?? '', 'base64')
     if (at === -1 || key.length === 0) return ''
-    return `${text[at] ?? ''} SHA256:${createHash('sha256').update(key).digest('base64').replace(/=+$/, '')}`
+    return `${text[at] ?? ''} ${fingerprintOfKey(key)}`
   } catch {
     return ''
   }

@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream'
 import type { Host } from '../../plan/step.ts'
 import { privateRoom, type Room } from './askpass.ts'
 import { type Connection, connectOnce } from './connection.ts'
-import { gates } from './gates.ts'
+import { type Gate, gates } from './gates.ts'
 import { sshHome } from './home.ts'
 import { createLink, type Link } from '../protocol/link.ts'
 import { localUser } from './localUser.ts'
@@ -12,7 +12,7 @@ import { startProxy } from './proxy.ts'
 import { remoteSession } from '../protocol/remote.ts'
 import { type Connect, Unreachable } from '../session.ts'
 import { refused } from './sudo.ts'
-import { trustFiles } from './trust.ts'
+import { type Trust, trustFiles } from './trust.ts'
 import { configOf, type Hop, type Route, routeTo } from './route.ts'
 
 /**
@@ -21,72 +21,13 @@ import { configOf, type Hop, type Route, routeTo } from './route.ts'
  * surfaces on the first request.
  */
 export function connectSsh(options: SshOptions): Connect {
-  const home = options.home ?? sshHome(process.env)
   const links = new Map<string, { readonly link: Link; users: number }>()
-  const limitHandshakes = gates()
-  const trust = trustFiles(options.knownHosts)
-  let room: Room | undefined
 
   /** @param via the hosts already on the jump chain, used to detect cycles */
   const acquire = (target: Target, via: readonly string[]): Taken => {
     let entry = links.get(target.key)
     if (entry === undefined) {
-      const { host } = target
-      const config = target.open === undefined ? options : { ...options, open: { [host.name]: target.open } }
-      let jumpLink: Taken | undefined
-      let route: Route | undefined
-      const connectWithOpenSsh = async (): Promise<Connection> => {
-        room ??= privateRoom()
-        const next = host.jump === undefined ? undefined : beforeOf(target, undefined, via, options)
-        if (next !== undefined) jumpLink ??= acquire(next, [...via, target.key])
-        const through = await jumpLink?.link.connection()
-        const ssh = await configOf(host, options)
-        const made = room
-        return limitHandshakes(next === undefined ? host.address : `through ${next.host.name}`, () =>
-          openMaster(host, options, {
-            room: made,
-            home,
-            config: ssh,
-            ...(through !== undefined && { through }),
-          }),
-        )
-      }
-      const connect = async (): Promise<Connection> => {
-        if (options.transport === 'openssh') return connectWithOpenSsh()
-        // Start loading ssh2 now, while `ssh -G` runs in another process.
-        void import('ssh2').catch(() => undefined)
-        route ??= await routeTo(host, config, home)
-        const { proxy, ...found } = route
-        const decided: Route = found
-        const next = beforeOf(target, proxy, via, options)
-        const name = next?.host.name ?? route.address
-        if (next !== undefined) {
-          jumpLink ??= acquire(next, [...via, target.key])
-          // Connect to the jump host before taking a handshake slot. Otherwise waiting hosts could occupy all slots.
-          await jumpLink.link.connection()
-        }
-        return limitHandshakes(next === undefined ? name : `through ${name}`, () =>
-          connectOnce(host, decided, config, async () => {
-            const common = { trust, home, isPassed: via.length > 0 }
-            if (jumpLink !== undefined)
-              return { ...common, through: await throughJump(host, decided, name, jumpLink.link, options) }
-            const command = proxy !== undefined && 'command' in proxy ? proxy.command : undefined
-            return { ...common, ...(command !== undefined && { proxy: startProxy(command) }) }
-          }),
-        )
-      }
-      const link = createLink(host.name, connect, {
-        reconnectSeconds: options.reconnectSeconds ?? 60,
-        refused: output => noShell({ ...host, user: route?.user ?? host.user }, output),
-      })
-      const close = async (): Promise<void> => {
-        await link.close()
-        await jumpLink?.release()
-        if (links.size > 0) return
-        room?.end()
-        room = undefined
-      }
-      entry = { link: { ...link, close }, users: 0 }
+      entry = { link: createTargetLink(target, via, shared), users: 0 }
       links.set(target.key, entry)
     }
     const held = entry
@@ -105,6 +46,15 @@ export function connectSsh(options: SshOptions): Connect {
     }
   }
 
+  const shared: SharedSshState = {
+    options,
+    home: options.home ?? sshHome(process.env),
+    limitHandshakes: gates(),
+    trust: trustFiles(options.knownHosts),
+    acquire,
+    isAnyLinkOpen: () => links.size > 0,
+    room: undefined,
+  }
   return async host => {
     const { link, release } = acquire({ key: host.name, host }, [])
     try {
@@ -115,6 +65,77 @@ export function connectSsh(options: SshOptions): Connect {
     }
     return remoteSession(link, release, host.name)
   }
+}
+
+interface SharedSshState {
+  readonly options: SshOptions
+  readonly home: string
+  readonly limitHandshakes: Gate
+  readonly trust: Trust
+  readonly acquire: (target: Target, via: readonly string[]) => Taken
+  readonly isAnyLinkOpen: () => boolean
+  /** The folder for OpenSSH's control sockets. Created on first use and removed with the last link. */
+  room: Room | undefined
+}
+
+/** Creates the link to one host. Connecting acquires the link to its jump host, and closing releases that link. */
+function createTargetLink(target: Target, via: readonly string[], shared: SharedSshState): Link {
+  const { options, home, limitHandshakes, trust, acquire } = shared
+  const { host } = target
+  const config = target.open === undefined ? options : { ...options, open: { [host.name]: target.open } }
+  let jumpLink: Taken | undefined
+  let route: Route | undefined
+  const connectWithOpenSsh = async (): Promise<Connection> => {
+    const room = (shared.room ??= privateRoom())
+    const next = host.jump === undefined ? undefined : beforeOf(target, undefined, via, options)
+    if (next !== undefined) jumpLink ??= acquire(next, [...via, target.key])
+    const through = await jumpLink?.link.connection()
+    const ssh = await configOf(host, options)
+    return limitHandshakes(next === undefined ? host.address : `through ${next.host.name}`, () =>
+      openMaster(host, options, {
+        room,
+        home,
+        config: ssh,
+        ...(through !== undefined && { through }),
+      }),
+    )
+  }
+  const connect = async (): Promise<Connection> => {
+    if (options.transport === 'openssh') return connectWithOpenSsh()
+    // Start loading ssh2 now, while `ssh -G` runs in another process.
+    void import('ssh2').catch(() => undefined)
+    route ??= await routeTo(host, config, home)
+    const { proxy, ...found } = route
+    const decided: Route = found
+    const next = beforeOf(target, proxy, via, options)
+    const name = next?.host.name ?? route.address
+    if (next !== undefined) {
+      jumpLink ??= acquire(next, [...via, target.key])
+      // Connect to the jump host before taking a handshake slot. Otherwise waiting hosts could occupy all slots.
+      await jumpLink.link.connection()
+    }
+    return limitHandshakes(next === undefined ? name : `through ${name}`, () =>
+      connectOnce(host, decided, config, async () => {
+        const common = { trust, home, isPassed: via.length > 0 }
+        if (jumpLink !== undefined)
+          return { ...common, through: await throughJump(host, decided, name, jumpLink.link, options) }
+        const command = proxy !== undefined && 'command' in proxy ? proxy.command : undefined
+        return { ...common, ...(command !== undefined && { proxy: startProxy(command) }) }
+      }),
+    )
+  }
+  const link = createLink(host.name, connect, {
+    reconnectSeconds: options.reconnectSeconds ?? 60,
+    refused: output => noShell({ ...host, user: route?.user ?? host.user }, output),
+  })
+  const close = async (): Promise<void> => {
+    await link.close()
+    await jumpLink?.release()
+    if (shared.isAnyLinkOpen()) return
+    shared.room?.end()
+    shared.room = undefined
+  }
+  return { ...link, close }
 }
 
 interface Taken {

@@ -1,8 +1,7 @@
-import { collector } from './collect.ts'
 import { type Fence, Fenced, FENCED_CODE } from '../agent/lease.ts'
 import type { Link } from './link.ts'
 import type { Piece, Session } from '../session.ts'
-import { ShellLost, type Sink } from './shell.ts'
+import { requestResponse } from './request.ts'
 import { BLOCK_BYTES, type Call, fenceCalls } from './calls.ts'
 import type { Exit } from '../../plan/fact.ts'
 
@@ -16,16 +15,15 @@ export function bigFiles(link: Link, host: string): Required<Pick<Session, 'read
 
 async function read(link: Link, path: string, from: number, blocks: number): Promise<Piece | undefined> {
   return link.use(async shell => {
-    const parts: Uint8Array[] = []
-    const ends = new Map<number, readonly string[]>()
-    const sink: Sink = (_, stream, bytes) => {
-      if (stream === 'out') parts.push(Uint8Array.from(bytes))
-    }
-    const limitMs = 60_000 + (blocks * BLOCK_BYTES) / 100
-    const answer = await shell.ask([{ call: 'read', id: 0, path, from, blocks }], [0], sink, limitMs, ends)
-    if (answer === 'late') throw new ShellLost(shell.greeted(), 'it did not answer in time')
-    const [code = '1', size = '0'] = ends.get(0) ?? []
-    return code === '0' ? { bytes: Buffer.concat(parts), size: Number(size) } : undefined
+    const timeoutMs = 60_000 + (blocks * BLOCK_BYTES) / 100
+    const { out, status } = await requestResponse(
+      shell,
+      [{ call: 'read', id: 0, path, from, blocks }],
+      0,
+      timeoutMs,
+    )
+    const [code = '1', size = '0'] = status
+    return code === '0' ? { bytes: out, size: Number(size) } : undefined
   })
 }
 
@@ -36,20 +34,10 @@ async function take(
   host: string,
 ): Promise<Exit> {
   return link.use(async shell => {
-    const err = collector()
-    const ends = new Map<number, readonly string[]>()
-    const answer = await shell.ask(
-      [...fenceCalls(fence), { call: 'take', id: 1, ...piece }],
-      [1],
-      (_, __, bytes) => {
-        err.add(bytes)
-      },
-      60_000 + piece.bytes.length / 100,
-      ends,
-    )
-    if (answer === 'late') throw new ShellLost(shell.greeted(), 'it did not answer in time')
-    const code = Number(ends.get(1)?.[0] ?? 1)
+    const calls: Call[] = [...fenceCalls(fence), { call: 'take', id: 1, ...piece }]
+    const { err, status } = await requestResponse(shell, calls, 1, 60_000 + piece.bytes.length / 100)
+    const code = Number(status[0] ?? 1)
     if (code === FENCED_CODE) throw new Fenced(host)
-    return { code, stdout: '', stderr: err.text() }
+    return { code, stdout: '', stderr: err }
   })
 }

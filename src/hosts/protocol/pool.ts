@@ -85,12 +85,12 @@ export function shellPool(open: () => Promise<Shell>, maxShells = MOST_SHELLS): 
   return {
     async use(task, brief = false) {
       const shell = await new Promise<Shell>((resolve, reject) => {
-        const waiter = { brief, give: resolve, refuse: reject, isOverdue: !brief }
+        const waiter: Waiter = { brief, resolve, reject, isOverdue: !brief }
         waiters.push(waiter)
         dispatch()
         if (!brief || !waiters.includes(waiter)) return
         setTimeout(() => {
-          waiter.late = true
+          waiter.isOverdue = true
           if (waiters.includes(waiter)) dispatch()
         }, PATIENCE_MS).unref()
       })

@@ -8,24 +8,16 @@ import {
   type LeaseSeen,
   parseLease,
 } from '../agent/lease.ts'
-import { type ExecOptions, type Line, type ProbeOptions, type Session, TIMED_OUT } from '../session.ts'
-import { callOff } from './abort.ts'
+import type { Line, ProbeOptions, Session } from '../session.ts'
 import { bigFiles } from './bigFiles.ts'
-import { type Call, DATA_BYTES, fenceCalls, jobFolder } from './calls.ts'
-import { collector, lineSplitter } from './collect.ts'
+import { type Call, DATA_BYTES, fenceCalls } from './calls.ts'
+import { collector } from './collect.ts'
 import type { Link } from './link.ts'
 import { MOST_PATHS, pathAnswers, type PathAsked, pathAsked } from './pathAnswers.ts'
-import { type Moment, restartedSince, thisMoment } from './restarted.ts'
+import { appendNote, ceilToSeconds, requestResponse, RESPONSE_GRACE_MS } from './request.ts'
+import { runJob } from './runJob.ts'
 import { sendBatch } from './sendBatch.ts'
-import { ShellLost, type Sink } from './shell.ts'
-
-/** Extra time to wait for a response, beyond the timeout that the host enforces. */
-const SLACK_MS = 20_000
-/** The first polls of a job come quickly, so that short commands finish with little delay. */
-const QUICK = [0.005, 0.01, 0.02, 0.04, 0.08, 0.15, 0.3]
-const STEADY_SECONDS = 0.25
-/** A stuck systemd times out twice, after 25 seconds each, before the job starts without systemd. */
-const START_MS = 60_000
+import { ShellLost } from './shell.ts'
 
 /**
  * Creates a session on top of a connection's shells. Jobs are polled in intervals, so a long job never blocks a shell.
@@ -34,7 +26,8 @@ const START_MS = 60_000
 export function remoteSession(link: Link, close: () => void | Promise<void>, host = 'the host'): Session {
   return {
     probe: (lines, options) => probe(link, lines, options),
-    exec: (line, options) => exec(link, line, options, host),
+    exec: (line, options) =>
+      runJob({ link, host, probe: (lines, limits) => probe(link, lines, limits) }, line, options),
     write: (path, content, mode, fence) => write(link, path, content, mode, fence, host),
     batch: batch => sendBatch(link, batch, host),
     lease: action => lease(link, action),
@@ -68,7 +61,7 @@ async function probe(
   const calls = groups.map((group, i): QuestionCall => ({
     call: 'paths',
     id: others.length + i,
-    seconds: wholeSeconds(timeoutMs),
+    seconds: ceilToSeconds(timeoutMs),
     files: group.filter(({ asks }) => asks === 'file').length,
     paths: group.map(({ path }) => path),
   }))
@@ -91,7 +84,7 @@ async function probe(
 type QuestionCall = Extract<Call, { readonly call: 'probe' | 'paths' }>
 
 function probeCall(timeoutMs: number): (line: Line, id: number) => QuestionCall {
-  return (line, id) => ({ call: 'probe', id, seconds: line.quick ? 0 : wholeSeconds(timeoutMs), line })
+  return (line, id) => ({ call: 'probe', id, seconds: line.quick ? 0 : ceilToSeconds(timeoutMs), line })
 }
 
 /** Distributes probes over the idle shells. With `onLease`, uses one shell, because the lease must be read first. */
@@ -134,7 +127,7 @@ async function message(
       [...look, ...calls],
       Array.from({ length: calls.length + look.length }, (_, id) => id),
       (id, stream, bytes) => (outputs[id]?.[stream] ?? held).add(bytes),
-      timeoutMs + SLACK_MS,
+      timeoutMs + RESPONSE_GRACE_MS,
       ends,
     )
     // A shell that never started is a connection failure, not a probe timeout.
@@ -148,138 +141,10 @@ async function message(
       const reason =
         result === 'late' && !ends.has(id)
           ? 'was not answered in time'
-          : `was stopped after ${String(wholeSeconds(timeoutMs))} s`
-      return { code: undefined, stdout, stderr: withNote(stderr, `the question ${reason}`) }
+          : `was stopped after ${String(ceilToSeconds(timeoutMs))} s`
+      return { code: undefined, stdout, stderr: appendNote(stderr, `the question ${reason}`) }
     })
   })
-}
-
-async function exec(link: Link, line: Line, options: ExecOptions, host: string): Promise<Exit> {
-  const seconds = wholeSeconds(options.timeoutMs)
-  const out = collector()
-  const err = collector()
-  const outLines = lineSplitter(text => {
-    options.onLine('out', text)
-  })
-  const errLines = lineSplitter(text => {
-    options.onLine('err', text)
-  })
-  let started = options.attachOnly === true
-  let sent: Moment | undefined
-  let slices = 0
-  let startedBy = performance.now() + START_MS
-  const until = performance.now() + options.timeoutMs + 60_000
-  const finish = (code: number | undefined, note?: string): Exit => {
-    outLines.end()
-    errLines.end()
-    if (note !== undefined) options.onLine('err', `runbook: ${note}`)
-    return { code, stdout: out.text(), stderr: note === undefined ? err.text() : withNote(err.text(), note) }
-  }
-
-  for (;;) {
-    let trouble = ''
-    const state = await link.use(async (shell, pool, progress) => {
-      if (!started && sent !== undefined && (await restartedSince(shell, sent))) return ['restarted']
-      sent ??= thisMoment()
-      // When only attaching, the first quick polls are enough to find out whether the job exists.
-      const slice = options.attachOnly && slices === 0 ? 0 : pool.limit() < 3 ? 2 : 10
-      const delays = [
-        ...(slices === 0 ? QUICK : []),
-        ...Array.from({ length: slice / STEADY_SECONDS }, () => STEADY_SECONDS),
-      ]
-      const follow: Call = {
-        call: 'follow',
-        id: 1,
-        name: options.job,
-        out: out.size(),
-        err: err.size(),
-        delays,
-      }
-      const calls: readonly Call[] = started
-        ? [follow]
-        : [...fenceCalls(options.fence), { call: 'job', id: 0, name: options.job, seconds, line }, follow]
-      // Call 0 starts the job, so its output is a startup error. Call 1 carries the job's own output.
-      const sink: Sink = (id, stream, bytes) => {
-        if (id === 0) {
-          trouble += Buffer.from(bytes).toString('utf8')
-          return
-        }
-        progress()
-        const [kept, lines] = stream === 'out' ? [out, outLines] : [err, errLines]
-        kept.add(bytes)
-        lines.add(bytes)
-      }
-      const ends = new Map<number, readonly string[]>()
-      const answer = await shell.ask(calls, started ? [1] : [0, 1], sink, slice * 1000 + SLACK_MS, ends)
-      // The host answers after every polling interval, so silence means that the connection is dead.
-      if (answer === 'late') throw new ShellLost(shell.greeted(), 'it did not answer in time')
-      return ends.get(1) ?? []
-    })
-    slices += 1
-    const [word = '', code = ''] = state
-    switch (word) {
-      case 'rc':
-        return finish(Number(code))
-      case 'late':
-        return { ...finish(TIMED_OUT, `stopped after ${String(seconds)} s, its time limit`), timedOut: true }
-      case 'aborted':
-        return {
-          ...finish(undefined, await whoAborted(link, options.job)),
-          aborted: true,
-          ...(slices === 1 && { atOnce: true }),
-        }
-      case 'gone':
-        return finish(
-          undefined,
-          'the command was started, and is gone without an exit code (killed, or the host went down): its progress is unknown',
-        )
-      case 'restarted':
-        return finish(
-          undefined,
-          'the host rebooted after the command was sent: it is unknown whether the command started and how far it got',
-        )
-      case 'fenced':
-        throw new Fenced(host)
-      case 'none':
-        return finish(126, `the command was not started: ${trouble.trim()}`)
-      case 'wait':
-        if (options.attachOnly) {
-          return finish(undefined, 'the host knows no such command: it never began, or was forgotten')
-        }
-        if (started) {
-          return finish(
-            undefined,
-            'the command was started, but the host has no record of it (the host crashed before saving the record, or was restored from a snapshot): its progress is unknown',
-          )
-        }
-        if (performance.now() > startedBy) {
-          // Cancel the job. Otherwise it could still start later, in parallel with a retry.
-          if (await callOff({ probe: (lines, limits) => probe(link, lines, limits) }, options.job))
-            return finish(
-              126,
-              `the command was not started: the host did not get to it within ${String(START_MS / 1000)} s, and will not any more`,
-            )
-          startedBy = Number.POSITIVE_INFINITY
-        }
-        break
-      default:
-        started = true
-        startedBy = Number.POSITIVE_INFINITY
-    }
-    if (performance.now() > until) {
-      const reason = `the host did not stop the command at its time limit of ${String(seconds)} s; it may still be running`
-      return { ...finish(undefined, reason), atWork: true }
-    }
-  }
-}
-
-async function whoAborted(link: Link, job: string): Promise<string> {
-  const script =
-    'home=/var/lib/runbook; [ "$(id -u)" = 0 ] || home=$HOME/.runbook; cat "$home/jobs/$1/aborted"'
-  const line: Line = { argv: ['sh', '-c', script, 'runbook-aborted', jobFolder(job)], env: {} }
-  const [result] = await probe(link, [line], { timeoutMs: 10_000 })
-  const note = result?.stdout.trim() ?? ''
-  return `${note === '' ? 'ended by hand' : note}: its progress is unknown`
 }
 
 async function write(
@@ -332,17 +197,8 @@ async function small(
   let times = 0
   return link.use(async shell => {
     times += 1
-    const out: Uint8Array[] = []
-    const err = collector()
-    const ends = new Map<number, readonly string[]>()
-    const sink: Sink = (_, stream, bytes) => {
-      if (stream === 'out') out.push(Uint8Array.from(bytes))
-      else err.add(bytes)
-    }
-    const answer = await shell.ask([call], [0], sink, SLACK_MS, ends)
-    if (answer === 'late') throw new ShellLost(shell.greeted(), 'it did not answer in time')
-    const code = Number(ends.get(0)?.[0] ?? 1)
-    return { out: Buffer.concat(out), err: err.text(), code, again: times > 1 }
+    const { out, err, status } = await requestResponse(shell, [call], 0, RESPONSE_GRACE_MS)
+    return { out, err, code: Number(status[0] ?? 1), again: times > 1 }
   }, true)
 }
 
@@ -356,12 +212,4 @@ async function lease(link: Link, action: LeaseAct): Promise<LeaseSeen> {
 async function keep(link: Link, action: KeepAct): Promise<Uint8Array | undefined> {
   const { out, code } = await small(link, { call: 'keep', id: 0, act: action })
   return code === 0 ? out : undefined
-}
-
-function wholeSeconds(ms: number): number {
-  return Math.max(1, Math.ceil(ms / 1000))
-}
-
-function withNote(text: string, note: string): string {
-  return `${text}${text === '' || text.endsWith('\n') ? '' : '\n'}runbook: ${note}\n`
 }

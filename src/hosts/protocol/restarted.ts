@@ -1,7 +1,5 @@
-import { collector } from './collect.ts'
-import { type Shell, ShellLost } from './shell.ts'
-
-const LIMIT_MS = 20_000
+import { requestResponse, RESPONSE_GRACE_MS } from './request.ts'
+import type { Shell } from './shell.ts'
 
 /** A time on both local clocks. The monotonic clock stops during suspend, and the wall clock can be set back. */
 export interface Moment {
@@ -21,17 +19,12 @@ export function thisMoment(): Moment {
 export async function restartedSince(shell: Shell, sent: Moment): Promise<boolean> {
   const now = thisMoment()
   const passedMs = Math.max(now.wallMs - sent.wallMs, now.awakeMs - sent.awakeMs)
-  const out = collector()
   const line = { argv: ['cat', '/proc/uptime'], env: {} }
-  const answer = await shell.ask(
+  const { out } = await requestResponse(
+    shell,
     [{ call: 'probe', id: 0, seconds: 10, line }],
-    [0],
-    (_, stream, bytes) => {
-      if (stream === 'out') out.add(bytes)
-    },
-    LIMIT_MS,
-    new Map(),
+    0,
+    RESPONSE_GRACE_MS,
   )
-  if (answer === 'late') throw new ShellLost(shell.greeted(), 'it did not answer in time')
-  return Number.parseFloat(out.text()) * 1000 < passedMs
+  return Number.parseFloat(out.toString()) * 1000 < passedMs
 }

@@ -13,11 +13,9 @@ import { Fenced } from '../agent/lease.ts'
 import type { Link } from './link.ts'
 import { type Moment, restartedSince, thisMoment } from './restarted.ts'
 import { TIMED_OUT } from '../session.ts'
-import { ShellLost, type Teller } from './shell.ts'
+import type { Teller } from './shell.ts'
+import { appendNote, RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'
 import { fenceCalls } from './calls.ts'
-
-/** Extra time to wait for a response, beyond the timeout that the host enforces. */
-const SLACK_MS = 20_000
 
 /**
  * Sends a batch in one message. After a lost connection, resends the unfinished steps unless the host has rebooted.
@@ -71,7 +69,7 @@ export async function sendBatch(link: Link, batch: Batch, host: string): Promise
     if (answer === 'late') {
       if (lost && silentAt === from) return { index: from, at: 'look', lost }
       silentAt = from
-      throw new ShellLost(shell.greeted(), 'it did not answer in time')
+      throw responseTimeoutError(shell)
     }
     if (parser.isFenced()) throw new Fenced(host)
     const halt = parser.halt()
@@ -87,7 +85,7 @@ function limitMs(calls: readonly BatchCall[]): number {
         ? call.seconds + 15
         : 1,
   )
-  return SLACK_MS + 1000 * seconds.reduce((sum, value) => sum + value, 0)
+  return RESPONSE_GRACE_MS + 1000 * seconds.reduce((sum, value) => sum + value, 0)
 }
 
 type Told = Omit<BatchListener, 'already'> & { already(step: number, results: readonly Exit[]): void }
@@ -207,7 +205,7 @@ function hearing(): Hearing {
       const streams = { stdout: kept.out.text(), stderr: kept.err.text() }
       const stderrWithNote = (note: string): string => {
         onLine(`runbook: ${note}`)
-        return `${streams.stderr}${streams.stderr === '' || streams.stderr.endsWith('\n') ? '' : '\n'}runbook: ${note}\n`
+        return appendNote(streams.stderr, note)
       }
       switch (state) {
         case 'rc':

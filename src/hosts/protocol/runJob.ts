@@ -1,0 +1,165 @@
+import type { Exit } from '../../plan/fact.ts'
+import { Fenced } from '../agent/lease.ts'
+import { type ExecOptions, type Line, type Session, TIMED_OUT } from '../session.ts'
+import { callOff } from './abort.ts'
+import { type Call, fenceCalls, jobFolder } from './calls.ts'
+import { collector, lineSplitter } from './collect.ts'
+import type { Link } from './link.ts'
+import { appendNote, ceilToSeconds, RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'
+import { type Moment, restartedSince, thisMoment } from './restarted.ts'
+import type { Sink } from './shell.ts'
+
+/** The first polls of a job come quickly, so that short commands finish with little delay. */
+const FIRST_POLL_SECONDS = [0.005, 0.01, 0.02, 0.04, 0.08, 0.15, 0.3]
+const POLL_SECONDS = 0.25
+/** A stuck systemd times out twice, after 25 seconds each, before the job starts without systemd. */
+const JOB_START_TIMEOUT_MS = 60_000
+
+const NOTES = {
+  gone: 'the command was started, and is gone without an exit code (killed, or the host went down): its progress is unknown',
+  restarted:
+    'the host rebooted after the command was sent: it is unknown whether the command started and how far it got',
+  neverSeen: 'the host knows no such command: it never began, or was forgotten',
+  forgotten:
+    'the command was started, but the host has no record of it (the host crashed before saving the record, or was restored from a snapshot): its progress is unknown',
+  cancelled: `the command was not started: the host did not get to it within ${String(JOB_START_TIMEOUT_MS / 1000)} s, and will not any more`,
+}
+
+interface JobHost {
+  readonly probe: Session['probe']
+  readonly link: Link
+  readonly host: string
+}
+
+interface TrackedJob {
+  readonly line: Line
+  readonly options: ExecOptions
+  readonly output: ReturnType<typeof createJobOutput>
+  /** True once the host has confirmed the start. Until then, every poll sends the start call again. */
+  isStarted: boolean
+  firstSentAt?: Moment
+  pollCount: number
+}
+
+/** Starts a named job on the host, or attaches to the existing job, and polls until the job ends. */
+export async function runJob(target: JobHost, line: Line, options: ExecOptions): Promise<Exit> {
+  const seconds = String(ceilToSeconds(options.timeoutMs))
+  const output = createJobOutput(options.onLine)
+  const { finish } = output
+  const job: TrackedJob = { line, options, output, isStarted: options.attachOnly === true, pollCount: 0 }
+  let startDeadline = performance.now() + JOB_START_TIMEOUT_MS
+  const deadline = performance.now() + options.timeoutMs + 60_000
+  for (;;) {
+    const { status, startError } = await pollJob(target.link, job)
+    job.pollCount += 1
+    const [state = '', code = ''] = status
+    switch (state) {
+      case 'rc':
+        return finish(Number(code))
+      case 'late':
+        return { ...finish(TIMED_OUT, `stopped after ${seconds} s, its time limit`), timedOut: true }
+      case 'aborted':
+        return {
+          ...finish(undefined, await readAbortNote(target, options.job)),
+          aborted: true,
+          ...(job.pollCount === 1 && { atOnce: true }),
+        }
+      case 'gone':
+      case 'restarted':
+        return finish(undefined, NOTES[state])
+      case 'fenced':
+        throw new Fenced(target.host)
+      case 'none':
+        return finish(126, `the command was not started: ${startError.trim()}`)
+      case 'wait':
+        if (options.attachOnly) return finish(undefined, NOTES.neverSeen)
+        if (job.isStarted) return finish(undefined, NOTES.forgotten)
+        if (performance.now() > startDeadline) {
+          // Cancel the job. Otherwise it could still start later, in parallel with a retry.
+          if (await callOff(target, options.job)) return finish(126, NOTES.cancelled)
+          startDeadline = Number.POSITIVE_INFINITY
+        }
+        break
+      default:
+        job.isStarted = true
+    }
+    if (performance.now() > deadline) {
+      const note = `the host did not stop the command at its time limit of ${seconds} s; it may still be running`
+      return { ...finish(undefined, note), atWork: true }
+    }
+  }
+}
+
+/** Starts the job if needed and streams its output for up to ten seconds. Returns the job's state afterwards. */
+async function pollJob(
+  link: Link,
+  job: TrackedJob,
+): Promise<{ status: readonly string[]; startError: string }> {
+  const { line, options, output, isStarted } = job
+  const name = options.job
+  const isFirst = job.pollCount === 0
+  let startError = ''
+  const status = await link.use(async (shell, pool, progress) => {
+    if (!isStarted && job.firstSentAt !== undefined && (await restartedSince(shell, job.firstSentAt)))
+      return ['restarted']
+    job.firstSentAt ??= thisMoment()
+    // When only attaching, the first quick polls are enough to find out whether the job exists.
+    const waitSeconds = options.attachOnly && isFirst ? 0 : pool.limit() < 3 ? 2 : 10
+    const delays = [
+      ...(isFirst ? FIRST_POLL_SECONDS : []),
+      ...Array.from({ length: waitSeconds / POLL_SECONDS }, () => POLL_SECONDS),
+    ]
+    const start: Call = { call: 'job', id: 0, name, seconds: ceilToSeconds(options.timeoutMs), line }
+    const follow: Call = { call: 'follow', id: 1, name, ...output.offsets(), delays }
+    const calls = isStarted ? [follow] : [...fenceCalls(options.fence), start, follow]
+    const sink: Sink = (id, stream, bytes) => {
+      if (id === start.id) startError += Buffer.from(bytes).toString('utf8')
+      else {
+        progress()
+        output.add(stream, bytes)
+      }
+    }
+    const ends = new Map<number, readonly string[]>()
+    const timeoutMs = waitSeconds * 1000 + RESPONSE_GRACE_MS
+    // The host answers after every polling interval, so silence means that the connection is dead.
+    if ((await shell.ask(calls, isStarted ? [1] : [0, 1], sink, timeoutMs, ends)) === 'late')
+      throw responseTimeoutError(shell)
+    return ends.get(follow.id) ?? []
+  })
+  return { status, startError }
+}
+
+function createJobOutput(onLine: ExecOptions['onLine']) {
+  const buffers = { out: collector(), err: collector() }
+  const splitters = {
+    out: lineSplitter(text => onLine('out', text)),
+    err: lineSplitter(text => onLine('err', text)),
+  }
+  return {
+    offsets: () => ({ out: buffers.out.size(), err: buffers.err.size() }),
+    add(stream: 'out' | 'err', bytes: Uint8Array): void {
+      buffers[stream].add(bytes)
+      splitters[stream].add(bytes)
+    },
+    finish: (code: number | undefined, note?: string): Exit => {
+      splitters.out.end()
+      splitters.err.end()
+      if (note !== undefined) onLine('err', `runbook: ${note}`)
+      const stderr = buffers.err.text()
+      return {
+        code,
+        stdout: buffers.out.text(),
+        stderr: note === undefined ? stderr : appendNote(stderr, note),
+      }
+    },
+  }
+}
+
+async function readAbortNote({ probe }: JobHost, job: string): Promise<string> {
+  const script =
+    'home=/var/lib/runbook; [ "$(id -u)" = 0 ] || home=$HOME/.runbook; cat "$home/jobs/$1/aborted"'
+  const line: Line = { argv: ['sh', '-c', script, 'runbook-aborted', jobFolder(job)], env: {} }
+  const [result] = await probe([line], { timeoutMs: 10_000 })
+  const note = result?.stdout.trim() ?? ''
+  return `${note === '' ? 'ended by hand' : note}: its progress is unknown`
+}
