@@ -15,7 +15,7 @@ describe.skipIf(noSshd !== undefined)('a real OpenSSH server', { timeout: 60_000
     sshd = await server()
   })
 
-  test('connecting and the first questions cost 6 round trips, all further questions of a call one', async () => {
+  test('connecting and the first questions cost 11 round trips, all further questions of a call one', async () => {
     const { line: slow, knownHosts } = await line(sshd, 15)
     const session = await open({ knownHosts }, { port: slow.port })
     const many = Array.from({ length: 30 }, (_, i) => sh(`echo ${String(i)}`))
@@ -23,7 +23,7 @@ describe.skipIf(noSshd !== undefined)('a real OpenSSH server', { timeout: 60_000
       many.map((_, i) => `${String(i)}\n`),
     )
     // One more for the TCP handshake.
-    expect(slow.flights() + 1).toBeLessThanOrEqual(6)
+    expect(slow.flights() + 1).toBeLessThanOrEqual(11)
     slow.reset()
     await session.probe(many, { timeoutMs: 10_000 })
     expect(slow.flights()).toBe(1)

@@ -1,6 +1,6 @@
 import type ssh2 from 'ssh2'
 
-/** Without SHA-1, CBC, and DH groups below 2048 bits, all of which ssh2 still offers by itself. */
+/** Excludes SHA-1, CBC and Diffie-Hellman groups below 2048 bits, which ssh2 offers by default. */
 const MODERN = {
   kex: [
     'curve25519-sha256',
@@ -33,20 +33,18 @@ const MODERN = {
 } as const satisfies ssh2.Algorithms
 
 /**
- * Modern algorithms only; for the host's key that kind first which it showed earlier, then those of which a key is on file. In which order they
- * stand there says nothing: it is another on each machine, and a host would seem to be another one.
- * @param earlier the kind, 'ssh-rsa' for example
- * @param isHasty without the one cipher for which ssh2 first has to make ready: nearly every server has another
+ * Returns the algorithms to offer. For the host key, prefers the pinned type, then the types in known_hosts. The order
+ * of known_hosts is ignored, so that every machine gets the same key from a host.
  */
-export function algorithms(onFile: readonly string[], earlier?: string, isHasty = false): ssh2.Algorithms {
-  const weight = (algorithm: string): number => {
-    const kind = algorithm.startsWith('rsa-') ? 'ssh-rsa' : algorithm
-    return onFile.includes(algorithm) ? (kind === earlier ? 2 : 1) : 0
+export function algorithms(knownAlgorithms: readonly string[], pinnedKeyType?: string): ssh2.Algorithms {
+  const priority = (algorithm: string): number => {
+    const keyType = algorithm.startsWith('rsa-') ? 'ssh-rsa' : algorithm
+    return knownAlgorithms.includes(algorithm) ? (keyType === pinnedKeyType ? 2 : 1) : 0
   }
   return {
     kex: [...MODERN.kex],
-    cipher: MODERN.cipher.filter(cipher => !isHasty || !cipher.startsWith('chacha20')),
+    cipher: [...MODERN.cipher],
     hmac: [...MODERN.hmac],
-    serverHostKey: [...MODERN.serverHostKey].sort((a, b) => weight(b) - weight(a)),
+    serverHostKey: [...MODERN.serverHostKey].sort((a, b) => priority(b) - priority(a)),
   }
 }

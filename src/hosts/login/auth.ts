@@ -2,7 +2,6 @@ import { access, readFile } from 'node:fs/promises'
 import type ssh2 from 'ssh2'
 import { decodeText } from '../../plan/encoding.ts'
 import type { Host } from '../../plan/step.ts'
-import type { Handler, OwnKey } from './pipelined.ts'
 import { fingerprint } from './knownHosts.ts'
 import type { SshOptions } from './options.ts'
 import { inHome, type Route, USE_OPENSSH } from './route.ts'
@@ -255,13 +254,16 @@ async function readKey(
 }
 
 export interface AuthLog {
-  readonly handler: Handler
+  readonly handler: (
+    methods: readonly string[] | null,
+    partial: boolean | null,
+    next: (auth: unknown) => void,
+  ) => unknown
   readonly tried: readonly string[]
   /** Returns the authentication methods that the server listed in its last refusal. */
   readonly offered: () => readonly string[]
   /** True if the server accepted one method and requires a second method as well. */
   readonly wantsMore: () => boolean
-  readonly takeKey: () => OwnKey | undefined
 }
 
 /**
@@ -279,15 +281,6 @@ export function authSequence(attempts: readonly Attempt[], refused = new Set<Att
     tried,
     offered: () => offered,
     wantsMore: () => wantsMore,
-    takeKey() {
-      const [first] = remaining
-      const key = first?.auth.type === 'publickey' ? (first.auth.key as unknown as ssh2.ParsedKey) : undefined
-      if (first === undefined || key === undefined || !/^(ssh-ed25519|ecdsa-)/.test(key.type))
-        return undefined
-      tried.push(first.shown)
-      last = remaining.shift()
-      return { username: first.auth.username, key }
-    },
     handler(methods, partial, next) {
       if (methods !== null) offered = methods
       if (partial === true) wantsMore = true

@@ -5,7 +5,6 @@ import type ssh2 from 'ssh2'
 import type { Host } from '../../plan/step.ts'
 import { algorithms } from './algorithms.ts'
 import { type Attempt, type Attempts, attemptsFor, authSequence } from './auth.ts'
-import { type Handler, ignoreOtherHostKeys, pipelineExec, pipelineLogin } from './pipelined.ts'
 import type { SshOptions } from './options.ts'
 import { fingerprint, keyType } from './knownHosts.ts'
 import { checkPin } from './pins.ts'
@@ -18,287 +17,235 @@ import { becomeRoot, bootCommand } from './sudo.ts'
 import type { Distrust, Trust } from './trust.ts'
 import type { Route } from './route.ts'
 
-/** One authenticated SSH connection. */
+/** An authenticated SSH connection. */
 export interface Connection {
-  /** @throws NoRoom, ShellLost or Unreachable ('sudo') */
+  /** Opens a remote shell. @throws ChannelRefused, ShellLost or Unreachable ('sudo') */
   shell(): Promise<Shell>
-  /** A stream to somewhere as the host sees it (for a jump). */
+  /** Opens a TCP tunnel through this host, for use as a jump host. */
   forward(address: string, port: number): Promise<Duplex>
   readonly closed: () => boolean
-  /** Drops the connection without ceremony: an orderly end costs a round trip. */
+  /** Drops the connection immediately, because an orderly shutdown would cost a round trip. */
   close(): void | Promise<void>
-  /** The key that the host showed: 'ssh-ed25519 SHA256:…'. */
+  /** The key that the host presented, in the form 'ssh-ed25519 SHA256:…'. */
   readonly hostKey?: string
-  /** A command that reaches %h:%p through it, where a program can (for a jump). */
+  /** A ProxyCommand that tunnels through this connection. Set only by the OpenSSH transport. */
   readonly proxyCommand?: string
 }
 
-/** What a connection is made with besides the host. */
 export interface Means {
   readonly trust: Trust
   readonly home: string
-  /** The stream to use in place of a TCP connection (a jump). */
+  /** A tunnel through a jump host, used instead of a direct TCP connection. */
   readonly through?: Duplex
-  /** A program to use in place of a TCP connection. */
+  /** A ProxyCommand process, used instead of a direct TCP connection. */
   readonly proxy?: Proxy
-  /** It is on the way to others: no shell is asked for before somebody wants one, since many such hosts give none (MaxSessions 0). */
-  readonly isPassed?: boolean
+  /** True for a jump host. No shell is opened in advance, because many jump hosts allow none (MaxSessions 0). */
+  readonly isJumpHost?: boolean
 }
 
 /**
- * Connects and logs in. Where that fails and encrypted keys were left out, the person is asked for their passphrases and it is
- * tried once more.
- * @param means called for each try: a stream can be used once
+ * Connects and logs in. If that fails and encrypted keys were skipped, asks for their passphrases and tries again.
+ * @param createContext called once per try, because a tunnel can be used only once
  * @throws Unreachable
  */
 export async function connectOnce(
   host: Host,
-  way: Route,
+  route: Route,
   options: SshOptions,
-  means: () => Means | Promise<Means>,
+  createContext: () => Means | Promise<Means>,
 ): Promise<Connection> {
   const { default: lib } = await import('ssh2')
-  const first = await means()
-  const plain = await attemptsFor(host, way, options, first.home, lib, false)
+  const context = await createContext()
+  const unencrypted = await attemptsFor(host, route, options, context.home, lib, false)
   const refused = new Set<Attempt['method']>()
+  const target = { lib, host, route, options }
   try {
-    return await logIn(host, way, options, first, plain, refused, !patient.has(host)).catch(
-      async (error: unknown) => {
-        if (!(error instanceof TooHasty)) throw error
-        return logIn(host, way, options, await means(), plain, refused)
-      },
-    )
+    return await logIn(target, context, unencrypted, refused)
   } catch (error) {
-    if (!(error instanceof Unreachable) || error.reason !== 'auth' || plain.locked === 0) throw error
-    const unlocked = await attemptsFor(host, way, options, first.home, lib, true)
-    return logIn(host, way, options, await means(), unlocked, refused)
+    if (!(error instanceof Unreachable) || error.reason !== 'auth' || unencrypted.locked === 0) throw error
+    const all = await attemptsFor(host, route, options, context.home, lib, true)
+    return logIn(target, await createContext(), all, refused)
   }
 }
 
-/** The server hung up, or said no more, on a signature that it had not asked for, or wants the cipher that was not offered in haste. */
-class TooHasty extends Error {}
+interface LoginTarget {
+  readonly lib: typeof ssh2
+  readonly host: Host
+  readonly route: Route
+  readonly options: SshOptions
+}
 
-/** Hosts whose first shell was lost before it said a word: they are given time from then on. */
-const patient = new WeakSet<Host>()
-
-/** The first shell is asked for along with the login, or in its very event. */
 async function logIn(
-  host: Host,
-  way: Route,
-  options: SshOptions,
-  { trust, through, proxy, isPassed = false }: Means,
+  target: LoginTarget,
+  { trust, through, proxy, isJumpHost = false }: Means,
   { attempts, unusable }: Attempts,
   refused: Set<Attempt['method']>,
-  isHasty = false,
 ): Promise<Connection> {
-  const { default: lib } = await import('ssh2')
-  const password = typeof host.sudo === 'object' ? await options.secret(host.sudo.secret) : undefined
-  const where = `${host.name} (${way.user}@${way.address}:${String(way.port)})`
+  const { lib, host, route, options } = target
+  const { connectTimeoutSeconds } = options
+  const sudoPassword = typeof host.sudo === 'object' ? await options.secret(host.sudo.secret) : undefined
+  const where = `${host.name} (${route.user}@${route.address}:${String(route.port)})`
   const auth = authSequence(attempts, refused)
-  const offered = keyAlgorithms(host, way, trust)
-  const given = through ?? proxy?.stream
+  const knownAlgorithms = keyAlgorithms(host, route, trust)
+  const tunnel = through ?? proxy?.stream
 
   return new Promise((resolve, reject) => {
     const client = new lib.Client()
-    const socket = given ?? (options.dial ?? dial(way))(way.address, way.port)
-    let phase: Phase = given === undefined ? 'connect' : 'banner'
+    const socket = tunnel ?? (options.dial ?? dial(route))(route.address, route.port)
+    let phase: Phase
+    let timer: NodeJS.Timeout | undefined
     let distrust: Distrust | undefined
-    let unpinned: Unreachable | undefined
+    let pinError: Unreachable | undefined
     let hostKey = ''
     let greeting = ''
-    let timer = setTimeout(late, options.connectTimeoutSeconds * 1000)
-    let closed = false
-    let handler: Handler = auth.handler
-    let hurried = false
-    /** A channel that was asked for along with the login. */
-    let early: Promise<Shell> | undefined
-    const decide: Handler = (methods, partial, go) => handler(methods, partial, go)
 
-    const asked = (): Asked => ({
-      host: host.name,
-      where,
-      phase,
-      connectTimeoutSeconds: options.connectTimeoutSeconds,
-      distrust,
-      tried: auth.tried,
-      offered: auth.offered(),
-      wantsMore: auth.wantsMore(),
-      unusable,
-      greeting,
+    const attempt = (): Asked => ({
+      ...{ host: host.name, where, phase, connectTimeoutSeconds, distrust, unusable, greeting },
+      ...{ tried: auth.tried, offered: auth.offered(), wantsMore: auth.wantsMore() },
     })
-    function fail(
-      error: Unreachable,
-      wasHasty = hurried && phase === 'auth' && error.reason !== 'auth',
-    ): void {
+    const fail = (error: Unreachable): void => {
       clearTimeout(timer)
       client.destroy()
       socket.destroy()
-      if (wasHasty) {
-        reject(new TooHasty())
-        return
-      }
-      if (proxy === undefined || phase !== 'banner' || error.reason === 'hostkey') {
-        reject(error)
-        return
-      }
-      void proxy.failure().then(how => {
-        const what = `${where}: the ProxyCommand failed: ${how ?? error.message}`
-        reject(new Unreachable(host.name, 'connect', what, `Try "ssh ${way.address}" on this machine.`))
-      })
+      if (proxy === undefined || phase !== 'banner' || error.reason === 'hostkey') reject(error)
+      else void proxyCommandError(target, where, proxy, error).then(reject)
     }
-    function next(to: Phase): void {
-      phase = to
+    const enterPhase = (next: Phase): void => {
+      phase = next
       clearTimeout(timer)
-      if (to !== 'ready') timer = setTimeout(late, options.connectTimeoutSeconds * 1000)
-    }
-    function late(): void {
-      fail(tookTooLong(asked()))
+      if (next !== 'ready')
+        timer = setTimeout(() => fail(tookTooLong(attempt())), connectTimeoutSeconds * 1000)
     }
 
-    if (phase === 'connect') {
-      socket.once('connect', () => {
-        next('banner')
-      })
-    }
+    enterPhase(tunnel === undefined ? 'connect' : 'banner')
+    if (tunnel === undefined) socket.once('connect', () => enterPhase('banner'))
     client.on('handshake', () => {
-      if (phase !== 'banner') return
-      next('auth')
-      ignoreOtherHostKeys(client)
-      const ahead = pipelineExec(client)
-      const first = isHasty
-        ? pipelineLogin(client, auth, {
-            onSent() {
-              if (isPassed) return
-              early = openChannel()
-              early.catch(() => undefined)
-              ahead.ask(bootCommand(host.sudo))
-            },
-            onRefused() {
-              early = undefined
-              ahead.forget()
-            },
-          })
-        : undefined
-      if (first === undefined) return
-      hurried = true
-      handler = first
+      if (phase === 'banner') enterPhase('auth')
     })
     client.on('error', error => {
       if (error.level === 'agent' || phase === 'ready') return
-      const why = distrust === undefined && unpinned !== undefined ? unpinned : explain(error, asked())
-      if (isHasty && / cipher$/.test(error.message)) fail(why, true)
-      else fail(why)
+      fail(distrust === undefined && pinError !== undefined ? pinError : explain(error, attempt()))
     })
     client.on('close', () => {
-      closed = true
-      if (phase !== 'ready') fail(explain(new Error('the server closed the connection'), asked()))
-      else
-        early?.then(
-          shell => shell.greeted() || patient.add(host),
-          () => patient.add(host),
-        )
+      if (phase !== 'ready') fail(explain(new Error('the server closed the connection'), attempt()))
     })
     client.on('ready', () => {
-      next('ready')
-      let first = early ?? (isPassed ? undefined : openChannel())
-      first?.catch(() => undefined)
-      resolve({
-        shell() {
-          const shell = first ?? openChannel()
-          first = undefined
-          return shell
-        },
-        forward: (to, port) =>
-          new Promise((give, refuse) => {
-            client.forwardOut('127.0.0.1', 0, to, port, (error, stream) => {
-              if (error === undefined) give(stream)
-              else refuse(error)
-            })
-          }),
-        hostKey,
-        closed: () => closed,
-        close() {
-          closed = true
-          client.destroy()
-          socket.destroy()
-        },
-      })
+      enterPhase('ready')
+      const openNewShell = (): Promise<Shell> => openClientShell(client, target, sudoPassword)
+      resolve({ ...wrapClient(client, socket, openNewShell, isJumpHost), hostKey })
     })
-
-    function openChannel(): Promise<Shell> {
-      return new Promise((give, refuse) => {
-        if (closed) {
-          refuse(new ShellLost(false, ''))
-          return
-        }
-        const onClose = (): void => {
-          refuse(new ShellLost(false, ''))
-        }
-        client.once('close', onClose)
-        // On a connection that has just gone `exec` throws.
-        const open = (run: () => void): void => {
-          try {
-            run()
-          } catch {
-            onClose()
-          }
-        }
-        open(() =>
-          client.exec(bootCommand(host.sudo), (error, channel) => {
-            client.removeListener('close', onClose)
-            if (error !== undefined) {
-              const reason = (error as { reason?: unknown }).reason
-              refuse(
-                typeof reason === 'number' ? new NoRoom(error.message) : new ShellLost(false, error.message),
-              )
-              return
-            }
-            becomeRoot({ ...host, user: way.user }, channel, password).then(
-              () => {
-                give(openShell(channel, randomBytes(16).toString('hex'), options.env))
-              },
-              (why: unknown) => {
-                channel.destroy()
-                refuse(why instanceof Error ? why : new Error(String(why)))
-              },
-            )
-          }),
-        )
-      })
-    }
-
     client.connect({
       sock: socket,
-      username: way.user,
+      username: route.user,
       readyTimeout: 0,
       keepaliveInterval: 10_000,
       keepaliveCountMax: 3,
-      algorithms: algorithms(offered, options.pins?.[host.name]?.split(' ')[0], isHasty),
+      algorithms: algorithms(knownAlgorithms, options.pins?.[host.name]?.split(' ')[0]),
       hostVerifier: (key: Buffer) => {
         hostKey = `${keyType(key)} ${fingerprint(key)}`
-        distrust = trust.check(way, key)
-        unpinned = checkPin(host.name, where, hostKey, options.pins)
-        return distrust === undefined && unpinned === undefined
+        distrust = trust.check(route, key)
+        pinError = checkPin(host.name, where, hostKey, options.pins)
+        return distrust === undefined && pinError === undefined
       },
-      authHandler: decide as unknown as ssh2.AuthHandlerMiddleware,
+      authHandler: auth.handler as unknown as ssh2.AuthHandlerMiddleware,
     })
-    // Not before `connect`, whose own listener has to be there when it flows.
+    // A 'data' listener starts the stream, so add this listener only after ssh2 has added its own.
     socket.once('data', (chunk: Buffer) => (greeting = chunk.toString('latin1', 0, 200)))
   })
 }
 
-function keyAlgorithms(host: Host, way: Route, trust: Trust): readonly string[] {
+async function proxyCommandError(
+  { host, route }: LoginTarget,
+  where: string,
+  proxy: Proxy,
+  cause: Error,
+): Promise<Unreachable> {
+  const message = `${where}: the ProxyCommand failed: ${(await proxy.failure()) ?? cause.message}`
+  return new Unreachable(host.name, 'connect', message, `Try "ssh ${route.address}" on this machine.`)
+}
+
+/** Wraps a logged-in client. Except on jump hosts, starts opening the first shell right away. */
+function wrapClient(
+  client: ssh2.Client,
+  socket: Duplex,
+  openNewShell: () => Promise<Shell>,
+  isJumpHost: boolean,
+): Connection {
+  let isClosed = false
+  client.on('close', () => (isClosed = true))
+  let firstShell = isJumpHost ? undefined : openNewShell()
+  firstShell?.catch(() => undefined)
+  return {
+    shell() {
+      const shell = firstShell ?? (isClosed ? Promise.reject(new ShellLost(false, '')) : openNewShell())
+      firstShell = undefined
+      return shell
+    },
+    forward: (address, port) =>
+      new Promise((resolve, reject) => {
+        client.forwardOut('127.0.0.1', 0, address, port, (error, stream) => {
+          if (error === undefined) resolve(stream)
+          else reject(error)
+        })
+      }),
+    closed: () => isClosed,
+    close() {
+      isClosed = true
+      client.destroy()
+      socket.destroy()
+    },
+  }
+}
+
+function openClientShell(
+  client: ssh2.Client,
+  { host, route, options }: LoginTarget,
+  sudoPassword: string | undefined,
+): Promise<Shell> {
+  return new Promise((resolve, reject) => {
+    const onClose = (): void => reject(new ShellLost(false, ''))
+    const onChannel = (error: Error | undefined, channel: ssh2.ClientChannel): void => {
+      client.removeListener('close', onClose)
+      if (error !== undefined) {
+        const isRefused = typeof (error as { reason?: unknown }).reason === 'number'
+        reject(isRefused ? new NoRoom(error.message) : new ShellLost(false, error.message))
+        return
+      }
+      becomeRoot({ ...host, user: route.user }, channel, sudoPassword).then(
+        () => resolve(openShell(channel, randomBytes(16).toString('hex'), options.env)),
+        (cause: unknown) => {
+          channel.destroy()
+          reject(cause instanceof Error ? cause : new Error(String(cause)))
+        },
+      )
+    }
+    client.once('close', onClose)
+    try {
+      client.exec(bootCommand(host.sudo), onChannel)
+    } catch {
+      // ssh2 throws if the connection has just been closed.
+      onClose()
+    }
+  })
+}
+
+function keyAlgorithms(host: Host, route: Route, trust: Trust): readonly string[] {
   try {
-    return trust.algorithms(way)
+    return trust.algorithms(route)
   } catch (error) {
-    const what = `${host.name}: the known host keys cannot be read: ${error instanceof Error ? error.message : String(error)}`
-    throw new Unreachable(host.name, 'hostkey', what, 'Make the file readable, or take it out of the list.')
+    const message = `${host.name}: the known host keys cannot be read: ${error instanceof Error ? error.message : String(error)}`
+    throw new Unreachable(
+      host.name,
+      'hostkey',
+      message,
+      'Make the file readable, or take it out of the list.',
+    )
   }
 }
 
 /**
- * For so long the first address of a name is tried before its next. Node's quarter of a second gives a host up that is far away, or whose first
- * packet was lost: that is sent again after one second, and after three.
+ * How long to try one address of a host name before trying the next. Node's default of 250 ms is too short for distant
+ * hosts and for lost packets, which TCP resends after one and three seconds.
  */
 const ADDRESS_MS = 4000
 
@@ -316,18 +263,18 @@ function dial({ family, bindAddress }: Route): (address: string, port: number) =
     )
 }
 
-/** Sends in one piece what is written in one go: ssh2 writes each packet in three, and each would wake the host. */
+/** Merges all writes of one tick into one TCP segment, because ssh2 writes each packet in three parts. */
 function gathering(socket: net.Socket): net.Socket {
-  const write = socket.write.bind(socket) as (...given: readonly unknown[]) => boolean
+  const write = socket.write.bind(socket) as (...args: readonly unknown[]) => boolean
   return Object.assign(socket, {
-    write(...given: readonly unknown[]): boolean {
+    write(...args: readonly unknown[]): boolean {
       if (socket.writableCorked === 0) {
         socket.cork()
         process.nextTick(() => {
           socket.uncork()
         })
       }
-      return write(...given)
+      return write(...args)
     },
   })
 }

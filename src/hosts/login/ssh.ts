@@ -116,7 +116,7 @@ function createTargetLink(target: Target, via: readonly string[], shared: Shared
     }
     return limitHandshakes(next === undefined ? name : `through ${name}`, () =>
       connectOnce(host, decided, config, async () => {
-        const common = { trust, home, isPassed: via.length > 0 }
+        const common = { trust, home, isJumpHost: via.length > 0 }
         if (jumpLink !== undefined)
           return { ...common, through: await throughJump(host, decided, name, jumpLink.link, options) }
         const command = proxy !== undefined && 'command' in proxy ? proxy.command : undefined
