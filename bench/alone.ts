@@ -8,7 +8,7 @@ import { type Cost, measured } from './runs.ts'
 const root = join(import.meta.dirname, '..')
 const bundle = join(root, 'dist', 'main.cjs')
 
-/** Programs measured in turn, so that a busy moment falls on all of them. */
+/** The costs of each program, one entry per round. Programs alternate, so that load spikes affect all of them. */
 export type Turns = { readonly [name: string]: readonly Cost[] }
 
 async function inTurn(
@@ -31,7 +31,6 @@ async function inTurn(
   return costs
 }
 
-/** The start of the program, beside that of Node alone. */
 export function starts(rounds: number, directory: string): Promise<Turns> {
   const run = (...words: string[]): readonly string[] => [process.execPath, bundle, ...words]
   return inTurn(
@@ -46,14 +45,13 @@ export function starts(rounds: number, directory: string): Promise<Turns> {
   )
 }
 
-/** Sizes of plans, in steps and hosts. */
 export const sizes = [
   { steps: 100, hosts: 100 },
   { steps: 1_000, hosts: 1_000 },
   { steps: 10_000, hosts: 1_000 },
 ] as const
 
-/** Validates, compiles and previews playbooks of growing size, without hosts: `plan --offline`, all its output included. */
+/** Measures `plan --offline` on playbooks of growing size. */
 export function plans(rounds: number, directory: string, onRun: (text: string) => void): Promise<Turns> {
   mkdirSync(directory, { recursive: true })
   const programs: { [name: string]: readonly string[] } = {}
@@ -79,10 +77,10 @@ export function plans(rounds: number, directory: string, onRun: (text: string) =
   return inTurn(programs, rounds, directory, onRun)
 }
 
-/** Never connected to. */
+/** Used only to generate addresses. These hosts are never contacted. */
 const network = 91
 
-/** 100,000 lines while a command works for seconds, and the same command silent. */
+/** Compares a command that prints 100,000 lines with the same command printing nothing. */
 export function outputs(rounds: number, at: BenchHosts, directory: string): Promise<Turns> {
   mkdirSync(directory, { recursive: true })
   const [host] = at.hosts
@@ -117,12 +115,12 @@ export function outputs(rounds: number, at: BenchHosts, directory: string): Prom
   )
 }
 
-/** Cases of the fault sweep a second, over one example, as the sweep itself says. */
+/** Returns the cases per second that the fault sweep reports for one example. */
 export async function sweepRate(
   example: string,
 ): Promise<{ readonly cases: number; readonly seconds: number }> {
   const { code, out, err } = await command(['npm', 'run', '--silent', 'sweep', '--', example], { cwd: root })
-  // name, calls, cases, …, seconds, cases/s: without the start of the processes that share the work.
+  // The columns are: name, calls, cases, …, seconds, cases per second. Process startup is not included.
   const cells = (out.split('\n').find(line => line.startsWith(`${example} `)) ?? '').trim().split(/\s+/)
   const [cases, seconds] = [cells[2], cells.at(-2)]
   if (code !== 0 || cases === undefined) throw new Error(`the sweep ended with ${code}: ${out}${err}`)

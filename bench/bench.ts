@@ -28,15 +28,15 @@ import { type Workload, workloads } from './workloads.ts'
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    /** Workloads, and `alone` for what needs no hosts; separated by commas. */
+    /** Comma-separated workloads. `alone` selects the measurements that need no hosts. */
     only: { type: 'string' },
     tools: { type: 'string' },
     rounds: { type: 'string' },
     'slow-rounds': { type: 'string' },
-    /** Workloads that Ansible and Mitogen are measured on too. */
+    /** Workloads on which Ansible and Mitogen are also measured. */
     slow: { type: 'string' },
     out: { type: 'string' },
-    /** The main.cjs of other builds, separated by commas: measured in turn with this one, and compared at the end. */
+    /** Comma-separated paths to the main.cjs of other builds, to compare with this build. */
     builds: { type: 'string' },
   },
 })
@@ -66,11 +66,11 @@ async function whyNot(): Promise<string | undefined> {
   return undefined
 }
 
-/** Where the results go. Those of a part of the work have no place unless it is named. */
+/** A partial run writes no results file unless --out is given. */
 const whole = values.only === undefined && values.tools === undefined
 const out = values.out ?? (whole ? join(import.meta.dirname, 'RESULTS.md') : undefined)
 
-/** Where a page was written says nothing about what is on it. */
+/** The command line shown in the report, without --out. */
 const typed = `npm run bench -- ${process.argv
   .slice(2)
   .join(' ')
@@ -153,13 +153,12 @@ async function cluster(): Promise<number> {
   return isWhole ? 0 : 1
 }
 
-/** From here on every tool has one round at most on each workload, and the slow ones none. */
+/** After this time, each tool gets at most one round per workload, and slow tools get none. */
 const ENOUGH_MINUTES = 14
-/** What a tool may use on one workload before it gets no further round. */
+/** A tool that has used this much time on a workload gets no further round. */
 const ENOUGH_SECONDS = 40
-/** Workloads of the full size alone. */
 const onlyFull = ['W3', 'W3-200', 'W6']
-/** Where Ansible and Mitogen, which take a minute, are measured unless asked for elsewhere. */
+/** The default workloads for Ansible and Mitogen, which take about a minute each. */
 const slowWorkloads = ['W1', 'W2', 'W4', 'W5']
 
 async function measure(
@@ -225,22 +224,22 @@ async function measure(
     const seen = await at.setRoundTrip(roundTripMs)
     if (roundTripMs > 0) wire.push({ wanted: roundTripMs, seen })
     for (const workload of wanted) {
-      // Two hundred hosts have a goal only side by side with them.
+      // The 200-host workload has a goal only without network latency.
       if (workload.id === 'W3-200' && roundTripMs > 0) continue
       const slowOn = (values.slow?.split(',') ?? slowWorkloads).includes(workload.id) && !isLate()
       const taking = there.filter(
         ({ slow, id }) =>
           (!slow || (slowOn && (id !== 'ansible-default' || workload.id === 'W4'))) &&
           (!id.endsWith('-awaited') || ['W2', 'W5'].includes(workload.id)) &&
-          // Files of several lines are no single commands.
+          // Only W5 consists of single commands that can be awaited one at a time.
           (id !== 'ssh2-awaited' || workload.id === 'W5') &&
           (id !== 'ssh-mux' || workload.id !== 'W3-200'),
       )
       runs.push(...(await inTurns(workload, taking, roundTripMs, rounds, isLate, at, directory)))
       if (roundTripMs === 0)
         for (const tool of taking.filter(({ slow }) => !slow)) {
-          const one = await runOnce(workload, tool, at, directory, 'memory')
-          memory.push({ workload: workload.id, roundTripMs, tool: tool.id, round: 0, ...one })
+          const result = await runOnce(workload, tool, at, directory, 'memory')
+          memory.push({ workload: workload.id, roundTripMs, tool: tool.id, round: 0, ...result })
         }
       const own = taking.find(({ id }) => id === 'runbook')
       if (roundTripMs === 0 && own !== undefined) {
@@ -249,7 +248,7 @@ async function measure(
         const seen = readProfile(folder)
         if (seen !== undefined) profiles.set(workload.id, seen)
       }
-      // A bench takes long: what stops it does not take what it has found.
+      // Save partial results, so that an interrupted benchmark loses nothing.
       keep(findings(true))
     }
     if (roundTripMs > 0 || !isAlone) continue
@@ -262,7 +261,7 @@ async function measure(
   return findings(false)
 }
 
-/** Each build beside this one: the ratios in the same round. */
+/** Returns the ratios of wall time and CPU time between each other build and this build. */
 function comparison(runs: readonly Run[], others: readonly Tool[]): readonly string[] {
   const cpu = ({ cost, hostCpuSeconds }: Run): number => cost.cpuSeconds + hostCpuSeconds
   return others.flatMap(({ id, title }) => {
@@ -270,7 +269,10 @@ function comparison(runs: readonly Run[], others: readonly Tool[]): readonly str
     const pairs = runs.flatMap(run => {
       const at = `${run.workload} RTT ${run.roundTripMs}`
       const beside = runs.find(
-        one => one.tool === own && `${one.workload} RTT ${one.roundTripMs}` === at && one.round === run.round,
+        result =>
+          result.tool === own &&
+          `${result.workload} RTT ${result.roundTripMs}` === at &&
+          result.round === run.round,
       )
       return run.tool === id && run.wrong === undefined && beside?.wrong === undefined && beside !== undefined
         ? [{ at, seconds: run.cost.seconds / beside.cost.seconds, cpu: cpu(run) / cpu(beside) }]
@@ -284,7 +286,6 @@ function comparison(runs: readonly Run[], others: readonly Tool[]): readonly str
   })
 }
 
-/** The same tool, its own process sampled. */
 function profiled(tool: Tool, folder: string): Tool {
   return {
     ...tool,
@@ -296,7 +297,7 @@ function profiled(tool: Tool, folder: string): Tool {
   }
 }
 
-/** A B C A B C. At a distance the slow ones are measured only on what they can do in a minute. */
+/** Runs the tools in alternation (A B C A B C). With network latency, slow tools run only on W4. */
 async function inTurns(
   workload: Workload,
   chosen: readonly Tool[],

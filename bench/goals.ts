@@ -1,14 +1,13 @@
-/** How far ours may be from one script per host over OpenSSH, in the same round. */
+/** The maximum ratio of runbook's time to the time of one OpenSSH script per host. */
 export interface Goal {
   readonly workload: string
   readonly title: string
-  /** By round trip in ms. */
+  /** The maximum ratio for each network round-trip time in milliseconds. */
   readonly ratio: { readonly [roundTripMs: number]: number }
-  /** The tool that is held to it, where it is not `runbook`. */
+  /** The tool that must meet the goal. Defaults to `runbook`. */
   readonly tool?: string
 }
 
-/** From the project's own measurement of what the peers and bare libraries reach. */
 export const goals: readonly Goal[] = [
   { workload: 'W1', title: 'no-op', ratio: { 0: 0.9, 50: 0.9 } },
   { workload: 'W2', title: 'converge', ratio: { 0: 1.2, 50: 1.0 } },
@@ -26,7 +25,7 @@ export const goals: readonly Goal[] = [
   { workload: 'W6', title: 'a large file', ratio: { 0: 1.0, 50: 1.1 } },
 ]
 
-/** On the controller, at no round trip. */
+/** Limits for the controller's resource use, measured without network latency. */
 export const costGoals = [
   { workload: 'W1', what: 'controller CPU', unit: 's', most: 0.35 },
   { workload: 'W1', what: 'peak memory', unit: 'MiB', most: 90 },

@@ -5,22 +5,22 @@ import { join } from 'node:path'
 import { command, must, sleep, until } from '../test/lab/command.ts'
 import { layWire } from './wire.ts'
 
-/** A host of the bench: namespaces of this machine with an sshd of their own. Its disk is memory, and goes with it. */
+/** A benchmark host: a set of Linux namespaces with its own sshd and an in-memory disk. */
 export interface BenchHost {
   readonly name: string
   readonly address: string
-  /** A path of the host as this machine sees it. */
+  /** Maps a path on the host to the corresponding path on this machine. */
   readonly inside: (path: string) => string
-  /** Processor time of everything that has ended there. */
+  /** Returns the CPU time of all processes that have exited on the host. */
   readonly cpuSeconds: () => number
 }
 
 export interface BenchHosts {
   readonly hosts: readonly BenchHost[]
-  /** Private key that logs in as root everywhere. */
+  /** The private key that logs in as root on every host. */
   readonly keyPath: string
   readonly knownHostsPath: string
-  /** Makes the wire to all hosts so long. Answers the round trip as measured, in ms. */
+  /** Sets the network latency to all hosts and returns the measured round-trip time in milliseconds. */
   readonly setRoundTrip: (ms: number) => Promise<number>
   readonly down: () => Promise<void>
 }
@@ -31,7 +31,7 @@ const switchName = `${prefix}sw`
 const cardName = `${prefix}0`
 const AT_ONCE = 8
 
-/** What is left of a bench that was killed: its switch. Its hosts died with it. */
+/** Removes the network bridge that a killed benchmark may have left behind. */
 export async function clear(): Promise<void> {
   await command(['ip', 'link', 'del', cardName])
   await command(['ip', 'route', 'del', 'unreachable', `10.${network}.0.0/16`])
@@ -39,7 +39,7 @@ export async function clear(): Promise<void> {
   if (new RegExp(`^${switchName}\\b`, 'm').test(list)) await must(['ip', 'netns', 'del', switchName])
 }
 
-/** Starts so many hosts, a few at a time, each within 30 s. They end with this process, however it ends. */
+/** Starts the hosts, a few at a time. The hosts exit together with this process. */
 export async function startHosts(count: number, directory: string): Promise<BenchHosts> {
   await clear()
   mkdirSync(directory, { recursive: true, mode: 0o700 })
@@ -95,7 +95,8 @@ export async function startHosts(count: number, directory: string): Promise<Benc
       key,
       inside: path => `/proc/${init}/root${path}`,
       cpuSeconds() {
-        // Its first process takes in all others that end: `cutime` and `cstime`, in hundredths.
+        // The host's init process accumulates the CPU time of exited children in `cutime` and `cstime` (in 10 ms
+        // ticks).
         const words = readFileSync(`/proc/${init}/stat`, 'utf8')
           .replace(/^.*\) /, '')
           .split(' ')
@@ -140,10 +141,10 @@ async function makeKey(path: string): Promise<void> {
     await must(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-C', 'bench', '-f', path])
 }
 
-/** A host that is asked before it is up is not told of for seconds: asking anew is quicker. */
+/** A connection to a host that is still starting can hang for seconds, so retrying early is faster. */
 const PATIENCE_MS = 250
 
-/** How long TCP's handshake takes, which is one round trip. Undefined when nobody answers in time. */
+/** Returns the duration of a TCP handshake (one round trip), or undefined on timeout. */
 function connectMs(address: string): Promise<number | undefined> {
   return new Promise(resolve => {
     const began = performance.now()

@@ -5,9 +5,8 @@ import { command } from '../test/lab/command.ts'
 
 const root = join(import.meta.dirname, '..')
 
-/** What the numbers were made on and with, one fact a line. */
 export async function machineLines(): Promise<readonly string[]> {
-  const said = async (argv: readonly string[]): Promise<string> => {
+  const outputOf = async (argv: readonly string[]): Promise<string> => {
     try {
       const { out, err } = await command(argv)
       return `${out}${err}`.trim().split('\n')[0] ?? ''
@@ -16,15 +15,15 @@ export async function machineLines(): Promise<readonly string[]> {
     }
   }
   const [cpu] = cpus()
-  const commit = await said(['git', '-C', root, 'rev-parse', '--short=12', 'HEAD'])
-  const changed = await said(['git', '-C', root, 'status', '--porcelain', '--', 'src', 'bench'])
+  const commit = await outputOf(['git', '-C', root, 'rev-parse', '--short=12', 'HEAD'])
+  const changed = await outputOf(['git', '-C', root, 'status', '--porcelain', '--', 'src', 'bench'])
   const system = existsSync('/etc/os-release')
     ? (/^PRETTY_NAME="(.*)"$/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1] ?? '')
     : ''
   return [
     `${cpus().length} processors (${cpu?.model ?? 'unknown'}), ${Math.round(totalmem() / 2 ** 30)} GiB`,
     `${system}, kernel ${release()}, load ${loadavg()[0]?.toFixed(1) ?? '?'} at the start`,
-    `Node ${process.version}, ${await said(['ssh', '-V'])}`,
+    `Node ${process.version}, ${await outputOf(['ssh', '-V'])}`,
     `runbook at ${commit}${changed === '' ? '' : ' with changes not committed'}`,
     ...(process.env['NODE_EXTRA_CA_CERTS'] === undefined
       ? []
@@ -32,7 +31,7 @@ export async function machineLines(): Promise<readonly string[]> {
   ]
 }
 
-/** What a peer is, or why it cannot be measured. */
+/** The version of a competing tool, or the reason why the tool cannot be measured. */
 export interface Peer {
   readonly version: string
   readonly missing?: string
@@ -40,9 +39,9 @@ export interface Peer {
 
 const packages = ['ansible-core', 'ansible-mitogen'] as const
 
-/** Ansible and Mitogen of Debian, put in where they are missing and can be had. */
+/** Installs Ansible and Mitogen from Debian's packages if they are missing. */
 export async function peers(say: (text: string) => void): Promise<ReadonlyMap<string, Peer>> {
-  const there = async (name: string): Promise<string | undefined> => {
+  const installedVersion = async (name: string): Promise<string | undefined> => {
     const { code, out } = await command(['dpkg-query', '-W', '-f', '${Status} ${Version}', name]).catch(
       () => ({
         code: 1,
@@ -53,7 +52,7 @@ export async function peers(say: (text: string) => void): Promise<ReadonlyMap<st
     return code === 0 ? version : undefined
   }
   const wanted: string[] = []
-  for (const name of packages) if ((await there(name)) === undefined) wanted.push(name)
+  for (const name of packages) if ((await installedVersion(name)) === undefined) wanted.push(name)
   if (wanted.length > 0) {
     say(`installing ${wanted.join(' ')} with apt-get`)
     const install = `apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends ${wanted.join(' ')}`
@@ -61,7 +60,7 @@ export async function peers(say: (text: string) => void): Promise<ReadonlyMap<st
   }
   const found = new Map<string, Peer>()
   for (const name of packages) {
-    const version = await there(name)
+    const version = await installedVersion(name)
     found.set(
       name,
       version === undefined

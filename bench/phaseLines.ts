@@ -2,7 +2,6 @@ import type { Phases } from './phases.ts'
 import type { Run } from './runs.ts'
 import { row, type Spread, spread } from './statistics.ts'
 
-/** What a missed goal is spent on. */
 export function phaseLines(runs: readonly Run[]): readonly string[] {
   const own = runs.filter(run => run.phases !== undefined && run.wrong === undefined)
   if (own.length === 0) return []
@@ -51,7 +50,7 @@ export function phaseLines(runs: readonly Run[]): readonly string[] {
   ]
 }
 
-/** The same of a goal that is missed, on one line, the longest first. */
+/** Lists the phases of the runs on one line, longest first. */
 export function spentOn(runs: readonly Run[]): string {
   const parts: readonly (readonly [string, (phases: Phases) => number])[] = [
     ['start, way in, look and plan', phases => phases.before],

@@ -1,22 +1,22 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
-/** Where the seconds of one run of ours went, from its journal and the time around it. */
+/** The duration of each phase of a run in seconds, derived from the run's journal. */
 export interface Phases {
-  /** The program's start, the way to the hosts, looking and planning: until the plan is on disk. */
+  /** Startup, connecting, gathering facts and planning. */
   readonly before: number
-  /** Until the first record of the run: the lease on every host. */
+  /** Taking the lease on every host. */
   readonly lease: number
-  /** From the first intent or step to the last step's end. */
+  /** From the start of the first step to the end of the last step. */
   readonly steps: number
-  /** Copies of the journal, giving the hosts back, the process's end. */
+  /** Copying the journal to the hosts, releasing the leases and exiting. */
   readonly after: number
-  /** Messages with steps that went to hosts together, and ops that were begun. */
+  /** Number of batch messages sent to hosts. */
   readonly messages: number
   readonly ops: number
 }
 
-/** @param runs the folder of this run's journals. Undefined when there is none. Times are milliseconds since 1970. */
+/** Returns undefined if the folder has no journal. Times are Unix time in milliseconds. */
 export function phasesOf(runs: string, beganMs: number, endedMs: number): Phases | undefined {
   const file = existsSync(runs)
     ? readdirSync(runs)

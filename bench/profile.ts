@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** What a process of ours was busy with, from V8's own samples. */
+/** A summary of a V8 CPU profile. */
 export interface Profile {
-  /** Seconds in which it did anything at all. */
+  /** Seconds during which the process was not idle. */
   readonly busy: number
-  /** The functions that took most, each without those it called, largest first. */
+  /** The functions with the most self time, largest first. */
   readonly most: readonly { readonly name: string; readonly share: number }[]
 }
 
@@ -20,10 +20,8 @@ interface Samples {
 
 const MOST = 8
 
-/** Words for node that have it write a profile into this folder. */
 export const profiling = (folder: string): readonly string[] => ['--cpu-prof', `--cpu-prof-dir=${folder}`]
 
-/** Undefined when the process left no profile. */
 export function readProfile(folder: string): Profile | undefined {
   const [file] = readdirSync(folder).filter(name => name.endsWith('.cpuprofile'))
   if (file === undefined) return undefined

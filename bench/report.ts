@@ -16,13 +16,12 @@ import { growth, row, shown, type Spread, spread } from './statistics.ts'
 import { tools } from './tools.ts'
 import { type Workload, workloads } from './workloads.ts'
 
-/** All that a bench found, from which its page is made. */
 export interface Findings {
   readonly command: string
   readonly date: string
   readonly machine: readonly string[]
   readonly peers: readonly string[]
-  /** Wished and measured round trips, ms. */
+  /** Requested and measured round-trip times in milliseconds. */
   readonly wire: readonly { readonly wanted: number; readonly seen: number }[]
   readonly runs: readonly Run[]
   readonly memory: readonly Run[]
@@ -30,9 +29,9 @@ export interface Findings {
   plans?: Turns
   outputs?: Turns
   sweep?: { readonly cases: number; readonly seconds: number }
-  /** By workload, or what else was run: what the controller was busy with. */
+  /** The controller's CPU profile for each workload. */
   readonly profiles: ReadonlyMap<string, Profile>
-  /** It did not get to its end: what is not here was not measured. */
+  /** True if the benchmark was interrupted, so the results are incomplete. */
   readonly stopped: boolean
   readonly minutes: number
 }
@@ -40,11 +39,10 @@ export interface Findings {
 const ours = 'runbook'
 const floor = 'ssh-batch'
 const library = 'ssh2'
-/** @param alone what the library that we are built on takes by itself, where that was measured */
+/** @param alone the result of the bare ssh2 library. A goal that ssh2 also misses is out of reach. */
 const verdict = (seen: number, most: number, alone?: Spread): string =>
   seen <= most ? 'PASS' : alone !== undefined && alone.median > most ? 'out of reach here' : 'short'
 
-/** The whole page. */
 export function page(found: Findings): string {
   const measured = workloads.filter(({ id }) => found.runs.some(run => run.workload === id))
   const wrong = found.runs.filter(run => run.wrong !== undefined)
@@ -89,7 +87,7 @@ function at(found: Findings, workload: string, tool: string, roundTripMs: number
   )
 }
 
-/** Ratios of seconds, each within its round. */
+/** Returns the spread of wall-time ratios, comparing runs of the same round. */
 function ratios(runs: readonly Run[], to: readonly Run[]): Spread | undefined {
   return spread(
     runs.flatMap(run => {
@@ -259,7 +257,6 @@ function aloneGoals({ starts, plans, outputs, sweep }: Findings): readonly strin
   return rows
 }
 
-/** One workload: a line for each tool. */
 function table(workload: Workload, found: Findings): readonly string[] {
   const trips = [
     ...new Set(found.runs.filter(run => run.workload === workload.id).map(run => run.roundTripMs)),

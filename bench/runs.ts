@@ -6,15 +6,15 @@ import type { Tool } from './tools.ts'
 import { type Phases, phasesOf } from './phases.ts'
 import { prepare, stamp, type Workload, wrongOn } from './workloads.ts'
 
-/** What one program cost, as measure.py says it. */
+/** The resource use of one program, as reported by measure.py. */
 export interface Cost {
   readonly code: number
   readonly seconds: number
-  /** Of all processes on the controller's side. */
+  /** CPU time of all processes on the controller. */
   readonly cpuSeconds: number
-  /** The largest process. */
+  /** Peak memory of the largest single process. */
   readonly largestMiB: number
-  /** Highest sum of PSS over all its processes. 0 unless memory was measured. */
+  /** Peak sum of PSS over all processes, or 0 if memory was not measured. */
   readonly peakMiB: number
   readonly processes: number
 }
@@ -25,22 +25,21 @@ export interface Run {
   readonly tool: string
   readonly round: number
   readonly cost: Cost
-  /** Processor time of all hosts. */
+  /** CPU time of all hosts together. */
   readonly hostCpuSeconds: number
-  /** Of ours. */
+  /** Set only for runs of runbook. */
   readonly phases?: Phases
-  /** Why this run does not count. */
+  /** The reason why this run is invalid, if any. */
   readonly wrong?: string
 }
 
-/** Seconds that any one run may take. */
 const LIMIT_SECONDS = 300
 
-/** With certificates of its own a machine makes each start of Node read them, whatever it runs: that is not what is measured. */
+/** The environment without NODE_EXTRA_CA_CERTS, which would slow down every start of Node. */
 export const plain: NodeJS.ProcessEnv = { ...process.env }
 delete plain['NODE_EXTRA_CA_CERTS']
 
-/** Runs a program and says what it cost. @param output file for all that it prints */
+/** Runs a program and returns its resource use. @param output the file that receives the program's output */
 export async function measured(
   mode: 'cpu' | 'memory',
   argv: readonly string[],
@@ -61,7 +60,7 @@ export async function measured(
   return JSON.parse(out) as Cost
 }
 
-/** One cold run, looked over afterwards: one that did not do its work does not count. */
+/** Runs a tool once from a cold start and verifies the result on the hosts. */
 export async function runOnce(
   workload: Workload,
   tool: Tool,
@@ -81,7 +80,7 @@ export async function runOnce(
   const beganMs = Date.now()
   const cost = await measured(mode, tool.command(workload, at, own), output)
   const phases = phasesOf(join(own, 'runs'), beganMs, Date.now())
-  // What served the logins ends a moment after them.
+  // Wait for the sshd session processes to exit, so that their CPU time is counted.
   await sleep(200)
   const hostCpuSeconds = hostCpu() - hostCpuBefore
   if (cost.code !== 0) {

@@ -1,4 +1,4 @@
-/** The middle of the values, and their ends. */
+/** The median, minimum and maximum of a set of values. */
 export interface Spread {
   readonly median: number
   readonly min: number
@@ -6,7 +6,6 @@ export interface Spread {
   readonly count: number
 }
 
-/** Undefined of nothing. */
 export function spread(values: readonly number[]): Spread | undefined {
   const sorted = [...values].sort((a, b) => a - b)
   const min = sorted[0]
@@ -18,14 +17,14 @@ export function spread(values: readonly number[]): Spread | undefined {
   return { median: (low + high) / 2, min, max, count: sorted.length }
 }
 
-/** '1.23 (1.10-1.50)', or '1.23 (1)' of a single one. */
+/** Formats as '1.23 (1.10-1.50)', or as '1.23 (1)' for a single value. */
 export function shown(of: Spread | undefined, digits = 2): string {
   if (of === undefined) return ''
   const text = (value: number): string => value.toFixed(digits)
   return of.count === 1 ? `${text(of.median)} (1)` : `${text(of.median)} (${text(of.min)}-${text(of.max)})`
 }
 
-/** Least squares on logarithms: 1 is linear growth, 2 quadratic. */
+/** Fits a power law by least squares. An exponent of 1 is linear growth, and 2 is quadratic. */
 export function growth(points: readonly { readonly size: number; readonly cost: number }[]): number {
   const logs = points.map(({ size, cost }) => [Math.log(size), Math.log(cost)] as const)
   const mean = (pick: (of: readonly [number, number]) => number): number =>
@@ -36,7 +35,6 @@ export function growth(points: readonly { readonly size: number; readonly cost: 
   return top / logs.reduce((sum, [a]) => sum + (a - x) ** 2, 0)
 }
 
-/** One line of a table. */
 export function row(cells: readonly string[]): string {
   return `| ${cells.join(' | ')} |`
 }

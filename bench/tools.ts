@@ -5,20 +5,19 @@ import { stringify } from 'yaml'
 import type { BenchHost, BenchHosts } from './hosts.ts'
 import { largeFile, type Task, type Workload } from './workloads.ts'
 
-/** A program that is given the same work. */
 export interface Tool {
   readonly id: string
   readonly title: string
-  /** Minutes and not seconds: measured less often. */
+  /** True for tools that take minutes per run and are therefore measured less often. */
   readonly slow: boolean
-  /** Lays its files into the folder. Answers the command line of one cold run. */
+  /** Writes the tool's input files into the folder and returns the command line for one run. */
   readonly command: (workload: Workload, at: BenchHosts, directory: string) => readonly string[]
 }
 
 const bundle = join(import.meta.dirname, '..', 'dist', 'main.cjs')
 const quote = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`
 
-/** One task as a line of shell that looks first. */
+/** Converts a task into an idempotent shell command. */
 export function shellOf(task: Exclude<Task, { kind: 'copy' }>): string {
   if (task.kind === 'directory')
     return `[ "$(stat -c %F:%a ${task.path} 2>/dev/null)" = directory:${task.mode.slice(1)} ] || install -d -m ${task.mode} ${task.path}`
@@ -29,7 +28,7 @@ export function shellOf(task: Exclude<Task, { kind: 'copy' }>): string {
   return `{ echo '${sum}  ${path}' | sha256sum -c --status 2>/dev/null && [ "$(stat -c %a ${path})" = ${mode.slice(1)} ]; } || { printf %s ${quote(task.content)} > ${path}.new && chmod ${mode} ${path}.new && mv -f ${path}.new ${path}; }`
 }
 
-/** What runs on the host, and what it reads: a script of all tasks, or a large file that one command takes. */
+/** Returns the remote command and its input: either a script of all tasks, or the large file to upload. */
 function remoteOf(
   { tasks }: Workload,
   directory: string,
@@ -62,7 +61,7 @@ function sshConfig(at: BenchHosts, directory: string, more: readonly string[] = 
   return path
 }
 
-/** Runs one script per host, at most 50 at once. Ends with an error when any of them does. */
+/** Returns a command that runs the script once per host, 50 at a time, and fails if any script fails. */
 function everywhere(hosts: readonly BenchHost[], script: string): readonly string[] {
   const addresses = hosts.map(({ address }) => address).join('\n')
   return ['sh', '-c', `printf '%s\\n' ${quote(addresses)} | xargs -P 50 -I{} sh ${script} {}`]
@@ -87,7 +86,7 @@ function runbook(id: string, title: string, program = bundle, ...flags: readonly
             file: { path: task.path, mode: task.mode, source: largeFile(dirname(directory)).path },
           }
         const { shell, creates } = task
-        // Declared short: a command that may take long is a job of its own.
+        // A short timeout lets the command run in a batch instead of as a separate job.
         return { name, command: { shell, timeoutSeconds: 10, ...(creates !== undefined && { creates }) } }
       })
       writeFileSync(
@@ -101,7 +100,7 @@ function runbook(id: string, title: string, program = bundle, ...flags: readonly
         }),
       )
       return [
-        // Builds would replace each other's compiled code, and compile all of it in each run.
+        // Give each build its own cache folder, or the builds would overwrite each other's compiled code.
         ...['env', `XDG_CACHE_HOME=${join(dirname(directory), `cache of ${id}`)}`],
         process.execPath,
         program,
@@ -237,7 +236,7 @@ export const tools: readonly Tool[] = [
   ansible('default', 'Ansible as it comes'),
 ]
 
-/** The same two of other builds. @param programs the main.cjs of each */
+/** Returns tools for other builds of runbook. @param programs the path of each build's main.cjs */
 export function otherBuilds(programs: readonly string[]): readonly Tool[] {
   return programs.flatMap((program, i) => [
     runbook(`build-${i + 1}`, program, program),

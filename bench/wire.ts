@@ -3,13 +3,13 @@ import { join } from 'node:path'
 import { command, must } from '../test/lab/command.ts'
 
 export interface Wire {
-  /** From now on every packet takes half of this each way; 0 takes the wire out. */
+  /** Delays every packet by half the round-trip time in each direction. 0 removes the delay. */
   readonly set: (roundTripMs: number) => Promise<void>
 }
 
 /**
- * The delay between a switch's ports: see wire.py. The same on every kernel, whether or not it has netem.
- * @param port only what comes from or goes to this port of the switch; several wires at once each need a queue of their own
+ * Adds latency between the ports of a bridge. Uses wire.py, so the kernel does not need netem.
+ * @param port delay only this bridge port's traffic. Concurrent wires each need their own `queue`.
  */
 export function layWire(switchName: string, port?: string, queue = '91'): Wire {
   const ways =

@@ -3,33 +3,33 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, write
 import { join } from 'node:path'
 import type { BenchHost } from './hosts.ts'
 
-/** One step, as every tool is given it in its own words. All paths lie below `top`. */
+/** One step of a workload, independent of any tool. */
 export type Task =
   | { readonly kind: 'directory'; readonly path: string; readonly mode: string }
   | { readonly kind: 'file'; readonly path: string; readonly mode: string; readonly content: string }
-  /** The large file that lies beside the playbook (`largeFile`). */
+  /** Uploads the large test file. */
   | { readonly kind: 'copy'; readonly path: string; readonly mode: string }
-  /** Run in a shell unless `creates` is there. Without `creates` it is run always. */
+  /** Runs a shell command, unless the path `creates` exists. */
   | { readonly kind: 'command'; readonly shell: string; readonly creates?: string }
 
 export interface Workload {
   readonly id: string
   readonly title: string
   readonly hosts: number
-  /** In order, on every host alike. */
+  /** The tasks that run on every host, in order. */
   readonly tasks: readonly Task[]
-  /** What the hosts are like before each run. */
+  /** The state of the hosts before each run. */
   readonly from: 'nothing' | 'done'
 }
 
 export const top = '/root/bench'
 
 const numbers = (count: number): readonly number[] => Array.from({ length: count }, (_, i) => i + 1)
-/** 2 KB of text, another one in each file. */
+/** Returns 2 KB of text that differs for each number. */
 const text = (number: number): string =>
   `file ${number} of the bench, line of text\n`.repeat(64).slice(0, 2047) + '\n'
 
-/** 10 folders with mode, 10 files of 2 KB with mode, 10 commands that make something. */
+/** Ten folders, ten 2 KB files and ten commands. */
 const thirty: readonly Task[] = [
   ...numbers(10).map(i => ({ kind: 'directory' as const, path: `${top}/d${i}`, mode: '0750' })),
   ...numbers(10).map(i => ({
@@ -78,7 +78,7 @@ export const workloads: readonly Workload[] = [
     id: 'W5',
     title: '200 commands on one host, each needing the one before',
     hosts: 1,
-    // A process each, as in the measurement that the goals come from: there the floor took 0.2 s longer for them than for one.
+    // Each command starts a process, as in the measurement from which the goals were derived.
     tasks: numbers(200).map(i => ({
       kind: 'command',
       shell: `cat ${top}/p${i - 1} > ${top}/p${i}`,
@@ -98,7 +98,7 @@ export const workloads: readonly Workload[] = [
 const LARGE_BYTES = 50_000_000
 const made = new Map<string, string>()
 
-/** The large file of W6 in this folder, made when first asked for, and its sha256. Random: no line packs it smaller. */
+/** Creates the large file for W6 on first use. The content is random, so compression cannot shrink it. */
 export function largeFile(folder: string): { readonly path: string; readonly sha256: string } {
   const path = join(folder, 'large')
   const known = made.get(path)
@@ -110,7 +110,6 @@ export function largeFile(folder: string): { readonly path: string; readonly sha
   return { path, sha256 }
 }
 
-/** Makes a host what it has to be before a run. */
 export function prepare(workload: Workload, host: BenchHost): void {
   rmSync(host.inside(top), { recursive: true, force: true })
   mkdirSync(host.inside(top), { mode: 0o755 })
@@ -130,7 +129,7 @@ export function prepare(workload: Workload, host: BenchHost): void {
   }
 }
 
-/** What everything on a host is, so that a run that had nothing to do can be held to that. */
+/** Records the state of the workload's files, to verify that a no-op run changed nothing. */
 export function stamp(workload: Workload, host: BenchHost): string {
   return workload.tasks
     .flatMap(task => (task.kind === 'command' ? (task.creates ?? []) : task.path))
@@ -141,7 +140,7 @@ export function stamp(workload: Workload, host: BenchHost): string {
     .join('\n')
 }
 
-/** What a run left undone on a host, or did though it was done before; undefined when all is as it should be. */
+/** Describes the first missing or unexpected change on the host, or returns undefined if all is correct. */
 export function wrongOn(workload: Workload, host: BenchHost, before: string | undefined): string | undefined {
   for (const task of workload.tasks) {
     if (task.kind === 'command') {
@@ -170,7 +169,7 @@ function isLarge(path: string): boolean {
   return [...made.values()].includes(sum)
 }
 
-/** What a command writes, found out another way than by running it. */
+/** Computes a command's expected output without running the command. */
 function madeBy(shell: string, host: BenchHost): string {
   const [, summed] = /^sha256sum (\S+)/.exec(shell) ?? []
   if (summed !== undefined)

@@ -1,4 +1,4 @@
-// Bundles src into dist: one small entry and pieces that are loaded only when a verb needs them.
+// Bundles src into dist: a small entry point, plus chunks that are loaded when a command needs them.
 import { spawnSync } from 'node:child_process'
 import { chmodSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
@@ -77,7 +77,7 @@ const lazyCipher = {
   },
 }
 
-// The host's half lies in files of its own; here their text takes the place of `scriptOf`, which reads it as this does.
+// Replaces each `scriptOf('name.sh')` call with the script's text, stripped of comments the same way as at run time.
 const shellScripts = {
   name: 'shell scripts',
   setup(build) {
@@ -97,7 +97,7 @@ const common = {
   bundle: true,
   platform: 'node',
   target: 'node20',
-  // Its other form has no names that pieces could ask for.
+  // The default CommonJS build of liquidjs has no named exports that other chunks could import.
   alias: { liquidjs: 'liquidjs/dist/liquid.node.mjs' },
   legalComments: 'eof',
   minifySyntax: true,
@@ -110,19 +110,19 @@ const { metafile, outputFiles } = await build({
   ...common,
   entryPoints: ['src/cli/start.ts'],
   outdir,
-  // A name says what is in it: what V8 made of a piece is found again by it.
+  // The code cache is keyed by chunk name, so each name includes a hash of the content.
   entryNames: '[name]-[hash]',
   outExtension: { '.js': '.cjs' },
   splitting: true,
   format: 'esm',
-  // Optional native parts: looked for at run time, done without when they are not there.
+  // Optional native modules of ssh2, which works without them.
   external: ['*.node', 'cpu-features'],
   define: { 'import.meta.url': '__url', 'import.meta.dirname': '__dirname' },
   metafile: true,
   write: false,
   plugins: [lazyWidths, noHttpAgents, quietYaml, lazyCipher, shellScripts],
 })
-// esbuild splits only ES modules, and V8's compiled code can be given only to scripts: each piece is one function (src/cli/pieces.ts).
+// esbuild can split only ES modules, but V8's code cache works only for scripts. So each chunk becomes a CommonJS function.
 const head = '(function (exports, require, module, __filename, __dirname, __url) {"use strict";'
 for (const { path, text } of outputFiles) {
   const { code } = await transform(text, {
@@ -137,8 +137,8 @@ for (const { path, text } of outputFiles) {
   writeFileSync(path, `${head}${code}\n})`)
 }
 const start = Object.entries(metafile.outputs).find(([, output]) => output.entryPoint === 'src/cli/start.ts')
-if (start === undefined) throw new Error('no piece holds src/cli/start.ts')
-// No ES module: Node would load what loads those first.
+if (start === undefined) throw new Error('no chunk contains src/cli/start.ts')
+// The entry point is CommonJS, which avoids the startup cost of Node's ES module loader.
 const entry = join(outdir, 'main.cjs')
 await build({
   ...common,
@@ -150,14 +150,14 @@ await build({
 })
 chmodSync(entry, 0o755)
 
-// All that it reads beside the code, so that this folder is enough by itself.
+// Copy the files that runbook reads at run time, so that dist is self-contained.
 const { name, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 writeFileSync(join(outdir, 'package.json'), `${JSON.stringify({ name, version, type: 'commonjs' })}\n`)
 for (const folder of ['schemas', 'playbooks'])
   cpSync(join(root, folder), join(outdir, folder), { recursive: true })
 writeFileSync(join(outdir, 'licenses.txt'), licenses(root, Object.keys(metafile.inputs)))
 
-// The parser takes as long as Node's own start, and what it says to --help is the same each time.
+// Store the output of --help, because rendering it with yargs takes about 150 ms.
 const help = spawnSync(process.execPath, [entry, '--help'], {
   encoding: 'utf8',
   env: { ...process.env, LC_ALL: 'C' },
@@ -166,7 +166,7 @@ if (help.status !== 0 || !help.stdout.includes('runbook <command>'))
   throw new Error(`--help: ${help.stdout}${help.stderr}`)
 writeFileSync(join(outdir, 'help.txt'), help.stdout)
 
-// What --help, validate and the Tab key load must stay free of the big libraries: seen here, not hoped for.
+// Fail the build if startup, validate or tab completion would load ssh2 or listr2.
 const lazy = /node_modules\/(ssh2|listr2)\//
 const outputs = Object.entries(metafile.outputs)
 const reached = new Set()

@@ -28,7 +28,10 @@ const replicas = ['d1', 'd2', 'd3']
 const balancer = 'lb1'
 const hosts = [...managers, ...replicas, balancer]
 
-/** For each host. The vendor's steps take a tenth of their time here: 50 MB for each product are to them what a gigabyte at 50 Mbit/s is to the real ones. */
+/**
+ * Download rate per host. The stand-in products are about ten times faster than the real ones, so 50 MB at this rate
+ * corresponds to a gigabyte at 50 Mbit/s.
+ */
 const BYTES_PER_SECOND = 3_000_000
 const DTR_BYTES = 40_000_000
 
@@ -39,25 +42,27 @@ const situations: readonly Situation[] = [
 
 export interface ClusterOptions {
   readonly rounds: number
-  /** Ids of situations and sides. Undefined: all. */
+  /** The ids of the situations and tools to measure. Undefined means all. */
   readonly only: readonly string[] | undefined
   readonly sides: readonly string[] | undefined
   readonly command: string
-  /** Called with the page whenever there is something new. */
+  /** Called with the updated report after each run. */
   readonly keep: (page: string) => void
   readonly say: (text: string) => void
 }
 
-/** Why no cluster can be made here. */
 export async function whyNoCluster(): Promise<string | undefined> {
-  // A lab of its own, beside those of tests.
+  // Use a separate lab, so that the benchmark can run alongside the lab tests.
   process.env['RUNBOOK_LAB_PREFIX'] ??= 'bclab'
   process.env['RUNBOOK_LAB_NETWORK'] ??= '92'
   const reason = await whyNoLab()
   return reason === undefined ? undefined : `the bench makes its clusters on hosts of the lab: ${reason}`
 }
 
-/** Makes clusters from bare hosts by runbook and by a script of the vendor's commands, in turn. Answers whether each run of ours made one. */
+/**
+ * Builds clusters from bare hosts, alternating between runbook and a script. Returns true if all of runbook's runs
+ * succeeded.
+ */
 export async function benchCluster(options: ClusterOptions): Promise<boolean> {
   const { keep, say } = options
   const directory = mkdtempSync(join(tmpdir(), 'runbook-bench-'))
@@ -100,7 +105,6 @@ export async function benchCluster(options: ClusterOptions): Promise<boolean> {
   }
 }
 
-/** A registry with the images that one host of a lab has. */
 async function filledRegistry(directory: string, say: (text: string) => void): Promise<Registry> {
   const lab = await labUp({ hosts: ['m1'], say })
   const root = await rootFileSystem(lab.layout, 'bookworm', say)
@@ -122,7 +126,7 @@ async function filledRegistry(directory: string, say: (text: string) => void): P
 
 type Result = Pick<ClusterRun, 'seconds' | 'parts' | 'wrong'>
 
-/** @param registry where the images come from; absent: hosts have them */
+/** @param registry the registry to pull images from, or undefined if the hosts already have the images */
 async function fromBareHosts(side: Side, directory: string, registry: Registry | undefined): Promise<Result> {
   mkdirSync(directory, { recursive: true })
   const lab = await labUp({ hosts, images: registry === undefined, engine: 'enterprise' })
@@ -159,7 +163,6 @@ async function fromBareHosts(side: Side, directory: string, registry: Registry |
 
 const apply = [process.execPath, bundle, 'apply', 'lab.yml', '--yes', '--runs-dir', 'runs']
 
-/** What script and playbook take from their environment. */
 function environment(lab: Lab, directory: string): NodeJS.ProcessEnv {
   const config = join(directory, 'ssh_config')
   const common = `Host *\n  User root\n  IdentityFile ${lab.keyPath}\n  UserKnownHostsFile ${lab.knownHostsPath}\n  BatchMode yes\n  LogLevel ERROR\n`
@@ -174,7 +177,7 @@ function environment(lab: Lab, directory: string): NodeJS.ProcessEnv {
   }
 }
 
-/** Lines 'NAME MILLISECONDS' where a stage began, the last one where the last ended. */
+/** Parses lines of the form 'NAME MILLISECONDS'. Each line marks the start of a stage, and the last line marks the end. */
 function stagesOf(file: string): readonly Part[] {
   const marks = readFileSync(file, 'utf8')
     .trim()
@@ -187,7 +190,7 @@ function stagesOf(file: string): readonly Part[] {
   }))
 }
 
-/** Looks at the cluster as its users would, and at what its members say. */
+/** Checks that the cluster answers and that its members are healthy. Returns the problem, if any. */
 async function whyNotWhole(lab: Lab): Promise<string | undefined> {
   try {
     for (const host of [...managers, ...replicas]) await healthy(lab, host)

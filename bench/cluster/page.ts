@@ -2,21 +2,20 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { row, shown, spread } from '../statistics.ts'
 import type { Part } from './parts.ts'
 
-/** One of the two ways to a cluster. */
 export type Side = 'script' | 'runbook'
 
-/** A cluster that was made from bare hosts. */
+/** One timed installation of a cluster on bare hosts. */
 export interface ClusterRun {
   readonly situation: string
   readonly round: number
   readonly side: Side
   readonly seconds: number
   readonly parts: readonly Part[]
-  /** Why it does not count. */
+  /** The reason why this run is invalid, if any. */
   readonly wrong?: string
 }
 
-/** What hosts have at the start, and how long runbook may take in times of the script. */
+/** A starting state of the hosts, and the maximum allowed ratio of runbook's time to the script's time. */
 export interface Situation {
   readonly id: string
   readonly title: string
@@ -34,7 +33,7 @@ export interface Found {
 
 const HEADING = '\n# A whole cluster\n'
 
-/** RESULTS.md has two parts. Each is written by a command of its own, which leaves the other as it is. */
+/** Updates one of the two sections of RESULTS.md and leaves the other section unchanged. */
 export function writeResults(
   file: string,
   made: { readonly bench: string } | { readonly cluster: string },
@@ -46,7 +45,6 @@ export function writeResults(
   writeFileSync(file, `${bench}${cluster}`)
 }
 
-/** The second part. */
 export function clusterPage({ command, date, minutes, machine, situations, runs }: Found): string {
   return [
     HEADING,
@@ -84,7 +82,7 @@ function comparison(situation: Situation, runs: readonly ClusterRun[]): string {
   return row([title, seconds(script), seconds(own), shown(x), `${most} x`, verdict])
 }
 
-/** What each second was for, of the first run of both. */
+/** Breaks down the time of the first valid run of each tool. */
 function partLines(situation: Situation, runs: readonly ClusterRun[]): readonly string[] {
   const [script, own] = [counting(runs, situation, 'script')[0], counting(runs, situation, 'runbook')[0]]
   if (!own) return []

@@ -3,19 +3,19 @@ import { runOf } from '../../src/workflow/runs/openCommands.ts'
 import type { Event } from '../../src/run/event.ts'
 import { timeSpent } from '../../src/views/criticalPath.ts'
 
-/** Seconds that somebody waited for one part of the work. */
+/** The time that one kind of step contributed to a run. */
 export interface Part {
-  /** Kind of the steps, 'dtr.join'. */
+  /** The kind of step, such as 'dtr.join'. */
   readonly what: string
-  /** While a command ran on a host. */
+  /** Seconds spent running commands on hosts. */
   readonly commands: number
-  /** The rest: until something is so, and looks at hosts. */
+  /** Seconds spent waiting for conditions and gathering facts. */
   readonly waits: number
 }
 
 /**
- * What the time of the only run in this folder was for. Only steps count that the end had to wait for, one after another, so all parts together are
- * the whole time.
+ * Breaks down the duration of the folder's only run. Counts only steps on the critical path, so the parts add up to the
+ * total.
  */
 export function partsOf(runs: string, beganMs: number, endedMs: number): readonly Part[] {
   const kept = keptRun(runs, undefined)
@@ -47,7 +47,6 @@ export function partsOf(runs: string, beganMs: number, endedMs: number): readonl
   return [only('start, way in, look, plan, lease', before), ...later]
 }
 
-/** By step: how long its commands ran. */
 function commandSeconds(events: readonly Event[]): ReadonlyMap<string, number> {
   const begun = new Map<string, number>()
   const seconds = new Map<string, number>()

@@ -9,14 +9,14 @@ import { machineAddress } from '../../test/lab/layout.ts'
 
 const PORT = 5000
 
-/** A real registry on this machine, with a door for the hosts of a lab. */
+/** A real registry on this machine, which lab hosts reach through a throttling proxy. */
 export interface Registry {
-  /** Each host of the lab gets so many bytes a second through it. Answers how to shut it. */
+  /** Starts the proxy with a per-host rate limit. Returns a function that stops the proxy. */
   readonly open: (lab: Lab, bytesPerSecond: number) => Promise<() => void>
   readonly stop: () => void
 }
 
-/** @param program Docker's registry @param directory for all that it keeps */
+/** @param program the registry's executable @param directory the folder for the registry's data */
 export async function startRegistry(program: string, directory: string): Promise<Registry> {
   mkdirSync(directory, { recursive: true })
   const port = await freePort()
@@ -26,7 +26,7 @@ export async function startRegistry(program: string, directory: string): Promise
     storage: { filesystem: { rootdirectory: join(directory, 'images') } },
     http: { addr: `127.0.0.1:${port}` },
   }
-  // JSON is YAML.
+  // JSON is valid YAML, so no YAML library is needed.
   const config = join(directory, 'config.yml')
   writeFileSync(config, JSON.stringify(settings))
   const server = spawn(program, ['serve', config], { stdio: 'ignore' })
@@ -51,7 +51,7 @@ async function freePort(): Promise<number> {
   return port
 }
 
-/** What a host gets waits its turn behind all that it got before, whichever connection it came by. */
+/** The rate limit applies per host, across all connections of that host. */
 async function openDoor(address: string, registry: number, bytesPerSecond: number): Promise<() => void> {
   const freeMs = new Map<string, number>()
   const open = new Set<Socket>()
@@ -70,7 +70,7 @@ async function openDoor(address: string, registry: number, bytesPerSecond: numbe
     const behind = connect(registry, '127.0.0.1')
     open.add(client)
     client.pipe(behind).on('error', () => client.destroy())
-    // What the registry said before it closed the connection is still on its way then.
+    // Send the queued data before closing, even though the registry has already disconnected.
     behind
       .pipe(slow(client.remoteAddress ?? ''))
       .pipe(client)
@@ -87,7 +87,7 @@ async function openDoor(address: string, registry: number, bytesPerSecond: numbe
   }
 }
 
-/** The host's engine gets the images of Docker Hub from there, and may push. */
+/** Configures the host's Docker engine to use the registry as a Docker Hub mirror and to allow pushes. */
 export async function useRegistry(lab: Lab, host: LabHost): Promise<void> {
   const registry = `${machineAddress(lab.layout)}:${PORT}`
   const more = { 'registry-mirrors': [`http://${registry}`], 'insecure-registries': [registry] }
@@ -102,8 +102,8 @@ systemctl restart docker`,
 }
 
 /**
- * Gives the registry what a host has of these versions. DTR's images get some weight of their own: the stand-ins of both products share nearly
- * all of theirs.
+ * Pushes the host's product images to the registry. Pads the DTR images, because the stand-in images of UCP and DTR
+ * share nearly all layers.
  */
 export async function fill(
   lab: Lab,

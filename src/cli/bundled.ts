@@ -1,8 +1,8 @@
 import { setFlagsFromString } from 'node:v8'
 import { keptFor, piecesIn } from './pieces.ts'
-import type * as first from './start.ts'
+import type * as startModule from './start.ts'
 
-/** Put in by scripts/build.mjs, which makes dist/main.cjs of this file: the piece that holds start.ts. */
+/** The file name of the chunk that contains start.ts. Defined by scripts/build.mjs. */
 declare const START: string
 
 const [, , verb] = process.argv
@@ -19,8 +19,8 @@ if (major <= 25)
     setFlagsFromString(flag)
 
 const { load, keep } = piecesIn(import.meta.dirname, keptFor(verb, process.env))
-const { start } = load(START) as typeof first
-// With nothing left to wait for, and no word of how it ended, it was no success.
+const { start } = load(START) as typeof startModule
+// If the event loop drains before the command has returned an exit code, report a failure.
 process.once('beforeExit', () => (process.exitCode ??= 1))
 void start(process.argv.slice(2)).then(code => {
   process.exitCode = code

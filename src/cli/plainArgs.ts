@@ -11,25 +11,24 @@ interface Flag {
 }
 
 /**
- * A command line about which there is nothing to say, read as yargs reads it (commands.ts). To load yargs takes as long as to load half of
- * the rest, so most lines do without.
- * @returns undefined for all others, right or wrong: yargs knows what they mean, or says what is wrong
+ * Parses a simple command line exactly as yargs would, which saves the time to load yargs. Returns undefined for any
+ * other command line, valid or not, so that yargs handles it.
  */
 export function plainArgs(
   argv: readonly string[],
 ): { readonly entry: VerbEntry; readonly args: { readonly [name: string]: unknown } } | undefined {
   const [verb, ...rest] = argv
-  const entry = verbTable.find(one => nameOf(one) === verb)
+  const entry = verbTable.find(candidate => nameOf(candidate) === verb)
   if (entry === undefined || rest.some(isOdd) || listedTwice(rest) !== undefined) return undefined
-  if (entry.more?.some(one => nameOf(one) === rest[0]) === true) return undefined
-  const own = entry.flags.map((name): readonly [string, Flag] => [
+  if (entry.more?.some(candidate => nameOf(candidate) === rest[0]) === true) return undefined
+  const verbFlags = entry.flags.map((name): readonly [string, Flag] => [
     name,
     { ...flags[name], ...entry.instead?.[name] },
   ])
-  const given = parsed(rest, own)
+  const given = parsed(rest, verbFlags)
   if (given === undefined) return undefined
   const args: { [name: string]: unknown } = {}
-  for (const [name, flag] of own) {
+  for (const [name, flag] of verbFlags) {
     const value = valueOf(given.values[name], flag)
     if (value === 'odd') return undefined
     if (value !== undefined)
@@ -44,17 +43,18 @@ export function plainArgs(
       continue
     }
     const name = word.slice(1, -1)
-    const said = given.positionals[i]
-    if (said === undefined && word.startsWith('<')) return undefined
-    if (said !== undefined && entry.words?.[name]?.choices?.includes(said) === false) return undefined
-    if (said !== undefined) args[name] = said
+    const positional = given.positionals[i]
+    if (positional === undefined && word.startsWith('<')) return undefined
+    if (positional !== undefined && entry.words?.[name]?.choices?.includes(positional) === false)
+      return undefined
+    if (positional !== undefined) args[name] = positional
   }
   return { entry, args }
 }
 
 function parsed(
   args: readonly string[],
-  own: readonly (readonly [string, Flag])[],
+  verbFlags: readonly (readonly [string, Flag])[],
 ):
   | {
       readonly values: { readonly [name: string]: string | boolean | undefined }
@@ -62,7 +62,7 @@ function parsed(
     }
   | undefined {
   const options = Object.fromEntries(
-    own.map(([name, { type, alias }]) => [
+    verbFlags.map(([name, { type, alias }]) => [
       name,
       {
         type: type === 'boolean' ? ('boolean' as const) : ('string' as const),
@@ -77,7 +77,7 @@ function parsed(
   }
 }
 
-/** What a flag comes to; undefined: nothing. */
+/** Returns the flag's value or default, undefined if the flag has neither, or 'odd' if yargs must decide. */
 function valueOf(
   given: string | boolean | undefined,
   flag: Flag,
@@ -88,7 +88,7 @@ function valueOf(
   return /^\d{1,9}$/.test(String(given)) ? { is: Number(given) } : 'odd'
 }
 
-/** What the two read in different ways. */
+/** True for arguments that Node's `parseArgs` and yargs interpret differently. */
 function isOdd(word: string): boolean {
   return ['', '-', '--', 'true', 'false'].includes(word) || /^-[^-]./.test(word)
 }

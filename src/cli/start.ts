@@ -5,16 +5,16 @@ import { helpText, packageVersion } from '../workflow/terminal/package.ts'
 import { takeValues } from './givenValues.ts'
 import { plainArgs } from './plainArgs.ts'
 
-/** Runs one command line. Never throws. @returns the exit code */
+/** Runs one command line and returns the exit code. Never throws. */
 export async function start(argv: readonly string[]): Promise<number> {
   outliveOutput()
   heedSignals()
-  // Thrown where nobody waits for it, as by a connection: Node would print it with any secret that it holds.
+  // Handle uncaught errors here, because Node would print them without masking secrets.
   process.on('uncaughtException', error => {
     void lastWords(error, argv).then(code => process.exit(code))
   })
   try {
-    // Asked for by scripts and editors, often: answered without loading the parser.
+    // Answer --version and --help without loading yargs, which saves about 150 ms.
     if (argv.length === 1 && (argv[0] === '--version' || argv[0] === '-v')) {
       process.stdout.write(`${packageVersion()}\n`)
       return exits.ok
@@ -39,7 +39,7 @@ export async function start(argv: readonly string[]): Promise<number> {
   }
 }
 
-/** Why the process ends, masked: an error may hold anything. @returns the exit code */
+/** Prints the error with secrets masked, and returns the exit code. */
 async function lastWords(thrown: unknown, argv: readonly string[]): Promise<number> {
   const [{ maskAllMet }, { Unreachable }, { visible }] = await Promise.all([
     import('../run/redact.ts'),
@@ -47,47 +47,45 @@ async function lastWords(thrown: unknown, argv: readonly string[]): Promise<numb
     import('../plan/visible.ts'),
   ])
   const error = thrown instanceof Unreachable ? new Quit('unreachable', thrown.message, thrown.help) : thrown
-  const say = (text: string): void => void process.stderr.write(visible(maskAllMet(withValues(text))))
+  const printMasked = (text: string): void => void process.stderr.write(visible(maskAllMet(withValues(text))))
   const debug = argv.includes('--debug')
   if (error instanceof Quit) {
-    say(`runbook: ${error.message}\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`)
+    printMasked(`runbook: ${error.message}\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`)
     return exits[error.exit]
   }
   const { message, stack } = error instanceof Error ? error : { message: String(error), stack: undefined }
-  say(`runbook: ${message}\n`)
-  if (debug) say(`${stack ?? '(no stack)'}\n`)
+  printMasked(`runbook: ${message}\n`)
+  if (debug) printMasked(`${stack ?? '(no stack)'}\n`)
   if (isRefusedFile(error)) {
-    say(
+    printMasked(
       (error as NodeJS.ErrnoException).syscall === 'uv_cwd'
         ? '  = help: the current folder no longer exists: cd to another folder\n'
         : '  = help: a local file could not be accessed: check free disk space and permissions, or choose another path\n',
     )
     return exits.usage
   }
-  if (!debug) say('  = help: this is a bug in runbook; run it again with --debug and report what it prints\n')
+  if (!debug)
+    printMasked('  = help: this is a bug in runbook; run it again with --debug and report what it prints\n')
   return exits.bug
 }
 
-/** A file or folder of this machine that may not be read or written, has no room, or is gone or of another kind: no fault of ours. */
+/** True for errors of the local file system, such as a full disk or missing permissions. These are not bugs. */
 function isRefusedFile(error: unknown): boolean {
   const { code = '', path, syscall = '' } = (error ?? {}) as NodeJS.ErrnoException
   if (/^(ENOSPC|EDQUOT|EROFS|EMFILE|ENFILE)$/.test(code) || syscall === 'uv_cwd') return true
-  // What is not permitted is no file where it has neither a path nor such a call: a connection, a signal.
+  // Sockets and signals report the same codes, so also require a path or a file system call.
   const isFile = path !== undefined || /^(f?sync|fdatasync|ftruncate|fchmod|futime)$/.test(syscall)
   return isFile && /^(EACCES|EPERM|EIO|ENOTDIR|EISDIR|ELOOP|ENAMETOOLONG)$/.test(code)
 }
 
-/**
- * Output that nobody takes is lost, and nothing else changes: an apply whose reader went away (`| head`) or whose log is on a full disk goes
- * on, and its exit code still says how it ended.
- */
+/** Keeps the command running if stdout or stderr fails, for example on a closed pipe or a full disk. */
 function outliveOutput(): void {
   process.stderr.on('error', () => undefined)
-  let isSaid = false
+  let isReported = false
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    // `runbook plan x | head`: whoever reads has enough.
-    if (error.code === 'EPIPE' || isSaid) return
-    isSaid = true
+    // A closed pipe, as in `runbook plan x | head`, is not an error.
+    if (error.code === 'EPIPE' || isReported) return
+    isReported = true
     process.stderr.write(
       `runbook: the output could not be written completely: ${error.message}\n  = help: free up space where the output goes; the command's changes have been made regardless\n`,
     )
