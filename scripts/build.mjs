@@ -9,74 +9,6 @@ import { licenses } from './licenses.mjs'
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const outdir = join(root, 'dist')
 
-// string-width makes a segmenter and Unicode's classes on loading, which takes as long as Node's own start; a command line in plain
-// letters needs none of them.
-const eager = /^const (\w+) = (new Intl\.Segmenter\(\)|\/.*\\p\{.*\/\w+);$/gm
-const lazyWidths = {
-  name: 'lazy widths',
-  setup(build) {
-    build.onLoad({ filter: /node_modules\/string-width\/index\.js$/ }, ({ path }) => {
-      const text = readFileSync(path, 'utf8')
-      const names = [...text.matchAll(eager)].map(([, name]) => name)
-      if (names.length === 0) throw new Error(`${path} is made in another way now`)
-      const used = text.replace(eager, '').replace(new RegExp(`\\b(${names.join('|')})\\b`, 'g'), '$1()')
-      const made = [...text.matchAll(eager)].map(
-        ([, name, value]) => `let ${name}Made; const ${name} = () => (${name}Made ??= ${value});`,
-      )
-      return { contents: `${used}\n${made.join('\n')}`, loader: 'js' }
-    })
-  },
-}
-
-// ssh2 brings agents for HTTP through SSH, and with them Node's whole HTTP and TLS. Nobody asks for them here.
-const noHttpAgents = {
-  name: 'no HTTP agents',
-  setup(build) {
-    build.onLoad({ filter: /node_modules\/ssh2\/lib\/http-agents\.js$/ }, () => ({
-      contents: 'module.exports = {};',
-      loader: 'js',
-    }))
-  },
-}
-
-// yaml asks the environment at each token whether it shall print it.
-const quietYaml = {
-  name: 'quiet yaml',
-  setup(build) {
-    build.onLoad({ filter: /node_modules\/yaml\/.*\/(parser|composer)\.js$/ }, ({ path }) => {
-      const text = readFileSync(path, 'utf8')
-      const quiet = text.replace(/\b\w+\.env\.LOG_(TOKENS|STREAM)\b/g, 'false')
-      if (quiet === text) throw new Error(`${path} is made in another way now`)
-      return { contents: quiet, loader: 'js' }
-    })
-  },
-}
-
-// ssh2 makes ready for one cipher that hardly any server insists on, with 16 MiB of WebAssembly, before it says a word. Here only where
-// it is offered.
-const lazyCipher = {
-  name: 'lazy cipher',
-  setup(build) {
-    const changes = {
-      'crypto.js': [
-        /init: \(\(\) => \{\s*(\/\/.*\s*)?return new Promise/,
-        'init: (() => { let made; return () => made ??= new Promise',
-      ],
-      'client.js': [
-        /cryptoInit\.then/,
-        "(algorithms.cs.cipher?.some(name => name.startsWith('chacha20')) === false ? Promise.resolve() : cryptoInit()).then",
-      ],
-      'server.js': [/cryptoInit\.then/, 'cryptoInit().then'],
-    }
-    build.onLoad({ filter: /node_modules\/ssh2\/lib\/(client|server|protocol\/crypto)\.js$/ }, ({ path }) => {
-      const text = readFileSync(path, 'utf8')
-      const [from, to] = changes[basename(path)]
-      if (!from.test(text)) throw new Error(`${path} is made in another way now`)
-      return { contents: text.replace(from, to), loader: 'js' }
-    })
-  },
-}
-
 // Replaces each `scriptOf('name.sh')` call with the script's text, stripped of comments the same way as at run time.
 const shellScripts = {
   name: 'shell scripts',
@@ -120,7 +52,7 @@ const { metafile, outputFiles } = await build({
   define: { 'import.meta.url': '__url', 'import.meta.dirname': '__dirname' },
   metafile: true,
   write: false,
-  plugins: [lazyWidths, noHttpAgents, quietYaml, lazyCipher, shellScripts],
+  plugins: [shellScripts],
 })
 // esbuild can split only ES modules, but V8's code cache works only for scripts. So each chunk becomes a CommonJS function.
 const head = '(function (exports, require, module, __filename, __dirname, __url) {"use strict";'
