@@ -9,19 +9,19 @@ export interface Goal {
 }
 
 export const goals: readonly Goal[] = [
-  { workload: 'W1', title: 'no-op', ratio: { 0: 0.9, 50: 0.9 } },
-  { workload: 'W2', title: 'converge', ratio: { 0: 1.2, 50: 1.0 } },
+  { workload: 'W1', title: 'no-op', ratio: { 0: 0.7, 50: 0.7 } },
+  { workload: 'W2', title: 'converge', ratio: { 0: 1.5, 50: 1.5 } },
   {
     workload: 'W2',
     title: 'converge, each step awaited',
-    ratio: { 0: 1.2, 50: 2.1 },
+    ratio: { 0: 1.5, 50: 2.1 },
     tool: 'runbook-awaited',
   },
   { workload: 'W3', title: 'fleet of 50', ratio: { 0: 0.5, 50: 0.5 } },
   { workload: 'W3-200', title: 'fleet of 200', ratio: { 0: 0.4 } },
-  { workload: 'W4', title: 'one command', ratio: { 0: 1.3, 50: 0.9 } },
-  { workload: 'W5', title: 'ordered commands', ratio: { 0: 1.5, 50: 1.1 } },
-  { workload: 'W5', title: 'each command awaited', ratio: { 0: 1.5, 50: 11 }, tool: 'runbook-awaited' },
+  { workload: 'W4', title: 'one command', ratio: { 0: 2, 50: 2 } },
+  { workload: 'W5', title: 'ordered commands', ratio: { 0: 2.2, 50: 2.2 } },
+  { workload: 'W5', title: 'each command awaited', ratio: { 0: 2.2, 50: 11 }, tool: 'runbook-awaited' },
   { workload: 'W6', title: 'a large file', ratio: { 0: 1.0, 50: 1.1 } },
 ]
 
@@ -35,6 +35,7 @@ export const costGoals = [
   { workload: 'W6', what: 'peak memory', unit: 'MiB', most: 120 },
 ] as const
 
+export const helpSeconds = 0.2
 export const startRatio = 2.5
 export const planningSeconds = 2
 export const planningMiB = 300

@@ -3,6 +3,7 @@ import { sizes } from './alone.ts'
 import {
   costGoals,
   goals,
+  helpSeconds,
   outputRatio,
   planningMiB,
   planningSeconds,
@@ -197,6 +198,19 @@ function aloneGoals({ starts, plans, outputs, sweep }: Findings): readonly strin
         ]),
       )
   }
+  const help = spread((starts?.['runbook --help'] ?? []).map(cost => cost.seconds))
+  if (help)
+    rows.push(
+      row([
+        'runbook --help',
+        '',
+        `${helpSeconds} s`,
+        `${shown(help)} s`,
+        '',
+        verdict(help.median, helpSeconds),
+        '',
+      ]),
+    )
   const largest = plans?.['10000']
   if (largest) {
     const seconds = spread(largest.map(cost => cost.seconds))
