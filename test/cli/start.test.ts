@@ -68,7 +68,7 @@ describe('runbook', () => {
   it('does not take a folder that may not be written for a fault of its own', async () => {
     const ended = await runbook('demo', '--keep', '/sys/runbook')
     expect(ended.code).toBe(64)
-    expect(ended.stderr).toMatch(/^runbook: (EPERM|EACCES|EROFS): .*\n {2}= help: .*name another place\n$/)
+    expect(ended.stderr).toMatch(/^runbook: (EPERM|EACCES|EROFS): .*\n {2}= help: .*choose another path\n$/)
   })
 
   it('does not take a host that cannot be reached for a fault of its own', async () => {

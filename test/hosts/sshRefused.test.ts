@@ -114,6 +114,6 @@ test('jump hosts that go in a circle, or are not there, are told', async () => {
     b: { ...toy, name: 'b', jump: 'a' },
   }
   const connect = connectSsh(optionsFor(served, { host: name => hosts[name] }))
-  expect((await failure(connect({ ...toy, jump: 'a' }))).message).toContain('circle')
+  expect((await failure(connect({ ...toy, jump: 'a' }))).message).toContain('form a cycle')
   expect((await failure(connect({ ...toy, jump: 'nobody' }))).message).toContain('not a host of the playbook')
 })
