@@ -233,8 +233,8 @@ describe('reportOf', () => {
     expect(statusText(report)).toMatch(/Recipe that fits\n {2}dtr-majority-loss/)
     const one = await after('three, a manager cannot be reached')
     expect(one.next.at(-1)).toMatch(/^runbook recover ucp-manager-loss site\.yml --without m\d --dry-run$/)
-    // Without that, each of them would only say that the host does not answer.
-    expect(one.next[0]).toMatch(/^runbook plan site\.yml --without m\d$/)
+    // An apply without that host would do nothing, and be advised again.
+    expect(one.next).toHaveLength(1)
   })
 
   it('of bare hosts says that nothing is installed, and of a finding first its page', async () => {
