@@ -226,7 +226,7 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, of: FileK
       if (String(error.params['pattern']).startsWith(secretPattern)) return writtenOut(what, like, range)
       return {
         code: 'RB0125',
-        message: `${what} has not the form it should have: '${written}'`,
+        message: `${what} has not the form it should have: '${written.replace(/^(['"])(.*)\1$/, '$2')}'`,
         help: `${firstSentence(schema?.description ?? '')}${like}`.trim(),
         range,
       }

@@ -3,7 +3,9 @@ import { askEngine } from '../../src/catalog/docker/preflight.ts'
 import { meaningOf } from '../../src/catalog/meanings.ts'
 import { askCgroups, cgroupFindings } from '../../src/catalog/os/cgroups.ts'
 import { rules as storageRules } from '../../src/catalog/storage/rules.ts'
+import { askNode } from '../../src/catalog/ucp/facts.ts'
 import { hostsInOverlays } from '../../src/catalog/ucp/networkRules.ts'
+import { findings as upgradeFindings } from '../../src/catalog/upgrades/findings.ts'
 import { factKey } from '../../src/plan/fact.ts'
 import type { Json } from '../../src/plan/step.ts'
 import { example } from './dtr/onTwin.ts'
@@ -64,3 +66,15 @@ it.each([
   ['Main process exited, code=exited, status=217/USER', /user or group/],
   ['panic: invalid region provided: eu-south-2', /endpoint/],
 ])('explains %s', (line, meaning) => expect(meaningOf([line])).toMatch(meaning))
+
+it.each([
+  ['3.7.20', undefined, true],
+  ['3.7.20', 1, false],
+  ['3.8.1', undefined, false],
+])('warns of restarts from MKE %s to 3.8 with %s workers at once: %s', (version, workersAtOnce, isWarned) => {
+  const ucp = { ...(dtr.ucp ?? expect.unreachable()), version: '3.8.12' }
+  const upgrade = { forceRecentBackup: true, ...(workersAtOnce !== undefined && { workersAtOnce }) }
+  const facts = new Map<string, Json>(ucp.workers.map(host => [factKey(askNode(host)), { version }]))
+  const codes = upgradeFindings({ ...dtr, ucp: { ...ucp, upgrade } }, facts).map(({ code }) => code)
+  expect(codes.includes('RB1145')).toBe(isWarned)
+})
