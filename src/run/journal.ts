@@ -71,27 +71,94 @@ const SUM_BYTES = `,"sum":"${GENESIS}"}`.length
  * @param defersSync if true, `append` does not block, and the caller must await `settled` before each effect
  */
 export function openJournal(path: string, past?: Past, defersSync = false): Journal {
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-  const file = openSync(path, past ? 'r+' : 'wx', 0o600)
-  if (!past) syncFolder(dirname(path))
-  let offset = past?.bytes ?? 0
-  let isTruncated = past === undefined
-  let last = past?.last ?? GENESIS
-  let buffered: Buffer[] = []
-  let bufferedBytes = 0
-  let timer: NodeJS.Timeout | undefined
-  let broken: { readonly error: Unwritable } | undefined
-  const fail = (error: unknown): Unwritable => {
-    const unwritable = new Unwritable(`${path} cannot be written: ${(error as Error).message}`, {
-      cause: error,
-    })
-    broken = { error: unwritable }
-    return unwritable
+  const file = openBufferedFile(path, past?.bytes)
+  let lastSum = past?.last ?? GENESIS
+  /** Steps of each host's current batch. Their intent is on disk, so their results need no fsync of their own. */
+  const batchedSteps = new Map<HostName, ReadonlySet<StepId>>()
+  const isBatched = (event: Event): boolean =>
+    'step' in event && [...batchedSteps.values()].some(steps => steps.has(event.step))
+  return {
+    append(event) {
+      const body = JSON.stringify({ ...event, prev: lastSum })
+      lastSum = sha256(body)
+      const line = Buffer.from(`${body.slice(0, -1)},"sum":"${lastSum}"}\n`)
+      if (event.kind === 'sent-ahead')
+        batchedSteps.set(event.host, new Set(event.steps.map(({ step }) => step)))
+      if (event.kind === 'came-back') batchedSteps.delete(event.host)
+      const needsSync = !tellsNoEffect(event) && (event.kind === 'step-failed' || !isBatched(event))
+      file.append(line, !needsSync ? 'later' : defersSync ? 'background' : 'now')
+      return line
+    },
+    settled: file.settled,
+    close: file.close,
   }
-  const write = (): void => {
+}
+
+/** Opens a file for buffered appending. An existing file is continued after its first `validBytes` bytes. */
+function openBufferedFile(path: string, validBytes: number | undefined) {
+  const writer = openWriter(path, validBytes)
+  let timer: NodeJS.Timeout | undefined
+  let syncing: Promise<void> | undefined
+  let nextSync: Promise<void> | undefined
+  const flush = (): void => {
     clearTimeout(timer)
     timer = undefined
-    if (broken !== undefined) throw broken.error
+    writer.flush()
+  }
+  const flushQuietly = (): void => {
+    try {
+      flush()
+    } catch {
+      // The next append throws this error.
+    }
+  }
+  const sync = async (): Promise<void> => {
+    nextSync = undefined
+    flush()
+    await writer.syncInBackground()
+  }
+  const onSyncEnded = (): void => {
+    syncing = undefined
+  }
+  const settled = (): Promise<void> =>
+    (nextSync ??= (syncing ?? Promise.resolve()).then(() => {
+      const currentSync = sync()
+      // On failure, the callers of settled() get the error and the next append throws.
+      syncing = currentSync.then(onSyncEnded, onSyncEnded)
+      return currentSync
+    }))
+  return {
+    settled,
+    append(line: Buffer, syncs: 'now' | 'background' | 'later'): void {
+      const bufferedBytes = writer.buffer(line)
+      if (syncs === 'background' && !writer.isBroken()) settled().catch(() => undefined)
+      else if (syncs !== 'later' || bufferedBytes > HELD_BYTES || writer.isBroken()) flush()
+      else timer ??= setTimeout(flushQuietly, HELD_MS).unref()
+      if (syncs === 'now') writer.syncNow()
+    },
+    close: (): void => {
+      clearTimeout(timer)
+      writer.close()
+    },
+  }
+}
+
+/** Wraps the file operations of a journal. After the first error, every flush throws. */
+function openWriter(path: string, validBytes: number | undefined) {
+  const isNew = validBytes === undefined
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+  const file = openSync(path, isNew ? 'wx' : 'r+', 0o600)
+  if (isNew) syncFolder(dirname(path))
+  let offset = validBytes ?? 0
+  let isTruncated = isNew
+  let hasUnsyncedData = false
+  let buffered: Buffer[] = []
+  let bufferedBytes = 0
+  let writeError: Unwritable | undefined
+  const fail = (error: unknown): Unwritable =>
+    (writeError = new Unwritable(`${path} cannot be written: ${(error as Error).message}`, { cause: error }))
+  const flush = (): void => {
+    if (writeError !== undefined) throw writeError
     if (buffered.length === 0) return
     const bytes = Buffer.concat(buffered)
     buffered = []
@@ -106,7 +173,7 @@ export function openJournal(path: string, past?: Past, defersSync = false): Jour
       throw fail(error)
     }
     offset += bytes.length
-    isDirty = true
+    hasUnsyncedData = true
   }
   const syncNow = (): void => {
     try {
@@ -115,69 +182,27 @@ export function openJournal(path: string, past?: Past, defersSync = false): Jour
       throw fail(error)
     }
   }
-  /** True if data was written since the last fsync. */
-  let isDirty = false
-  let syncing: Promise<void> | undefined
-  let nextSync: Promise<void> | undefined
-  const sync = async (): Promise<void> => {
-    nextSync = undefined
-    write()
-    if (!isDirty) return
-    isDirty = false
-    await new Promise<void>((resolve, reject) => {
-      fsync(file, error => {
-        if (error === null) resolve()
-        else reject(fail(error))
-      })
-    })
-  }
-  const onSyncEnded = (): void => {
-    syncing = undefined
-  }
-  const settled = (): Promise<void> =>
-    (nextSync ??= (syncing ?? Promise.resolve()).then(() => {
-      const currentSync = sync()
-      // On failure, the callers of settled() get the error and the next append throws.
-      syncing = currentSync.then(onSyncEnded, onSyncEnded)
-      return currentSync
-    }))
-  const writeSoon = (): void => {
-    try {
-      write()
-    } catch {
-      // The next append throws this error.
-    }
-  }
-  /**
-   * Steps of each host's current batch. Their intent is already on disk, so their results need no fsync of their own.
-   */
-  const batchedSteps = new Map<HostName, ReadonlySet<StepId>>()
-  const isBatched = (event: Event): boolean =>
-    'step' in event && [...batchedSteps.values()].some(steps => steps.has(event.step))
   return {
-    append(event) {
-      const body = JSON.stringify({ ...event, prev: last })
-      const sum = sha256(body)
-      const line = Buffer.from(`${body.slice(0, -1)},"sum":"${sum}"}\n`)
+    flush,
+    syncNow,
+    isBroken: (): boolean => writeError !== undefined,
+    /** Buffers a line and returns the number of buffered bytes. */
+    buffer(line: Buffer): number {
       buffered.push(line)
-      bufferedBytes += line.length
-      last = sum
-      if (event.kind === 'sent-ahead')
-        batchedSteps.set(event.host, new Set(event.steps.map(({ step }) => step)))
-      if (event.kind === 'came-back') batchedSteps.delete(event.host)
-      const needsSync = !tellsNoEffect(event) && (event.kind === 'step-failed' || !isBatched(event))
-      if (needsSync && defersSync && broken === undefined) settled().catch(() => undefined)
-      else if (needsSync || bufferedBytes > HELD_BYTES || broken !== undefined) write()
-      else timer ??= setTimeout(writeSoon, HELD_MS).unref()
-      if (needsSync && !defersSync) syncNow()
-      return line
+      return (bufferedBytes += line.length)
     },
-    settled,
-    close() {
+    async syncInBackground(): Promise<void> {
+      if (!hasUnsyncedData) return
+      hasUnsyncedData = false
+      await new Promise<void>((resolve, reject) => {
+        fsync(file, error => (error === null ? resolve() : reject(fail(error))))
+      })
+    },
+    close(): void {
       try {
-        write()
+        flush()
         syncNow()
-        isDirty = false
+        hasUnsyncedData = false
       } finally {
         closeSync(file)
       }

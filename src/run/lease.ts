@@ -54,9 +54,7 @@ export interface TakeOptions {
   readonly signal?: AbortSignal
   /** An earlier snapshot of the leases, which saves one round trip. */
   readonly before?: LeasesBefore
-  /**
-   * Called after a failed attempt with the hosts that may still be locked, because they did not confirm the request.
-   */
+  /** Called after a failed attempt with the hosts that did not respond, and so may still be locked. */
   readonly onUnsure?: (hosts: readonly HostName[]) => void
 }
 
@@ -197,19 +195,7 @@ async function reach(
     return undefined
   }
   const lease = leaseOn(fences, continued, sessions, { freezes, clock: options.clock })
-  let blocked: HostLease | undefined
-  let error: unknown
-  if (isInOrder) {
-    for (const current of leases) {
-      blocked = await take(current).catch((thrown: unknown) => void (error = thrown))
-      if (blocked !== undefined || error !== undefined) break
-    }
-  } else {
-    const results = await Promise.allSettled(leases.map(take))
-    for (const end of results)
-      if (end.status === 'rejected') error ??= end.reason
-      else blocked ??= end.value
-  }
+  const { blocked, error } = await takeEach(leases, isInOrder, take)
   if (blocked === undefined && error === undefined) return { lease, untouched }
   const steppedBack = { at: holder.since, ...auditFields(holder), did: 'stepped back' }
   await Promise.all(
@@ -226,6 +212,28 @@ async function reach(
   if (unsure.size > 0) options.onUnsure?.([...unsure].sort())
   if (blocked === undefined) throw error
   return { blocked }
+}
+
+/** Applies `take` to all leases, in parallel or one by one. Returns the first blocking lease and the first error. */
+async function takeEach(
+  leases: readonly HostLease[],
+  isInOrder: boolean,
+  take: (lease: HostLease) => Promise<HostLease | undefined>,
+): Promise<{ readonly blocked: HostLease | undefined; readonly error: unknown }> {
+  let blocked: HostLease | undefined
+  let error: unknown
+  if (isInOrder) {
+    for (const current of leases) {
+      blocked = await take(current).catch((thrown: unknown) => void (error = thrown))
+      if (blocked !== undefined || error !== undefined) break
+    }
+  } else {
+    const results = await Promise.allSettled(leases.map(take))
+    for (const result of results)
+      if (result.status === 'rejected') error ??= result.reason
+      else blocked ??= result.value
+  }
+  return { blocked, error }
 }
 
 interface Frozen {
@@ -285,10 +293,7 @@ function leaseOn(
       return lost.find(host => host !== undefined)
     },
     async end(how, audit) {
-      /**
-       * Builds the end record. A normal release restores the suspended freeze; an unfinished run's holder record
-       * keeps it.
-       */
+      /** Builds the end record. A normal release restores the freeze that was suspended for this run. */
       const recordFor = (host: HostName): string => {
         const frozen = how.how === 'released' ? under?.freezes.get(host) : undefined
         if (under === undefined || frozen === undefined) return JSON.stringify(how)

@@ -14,10 +14,7 @@ export interface JournalReplica {
   settle(withinMs: number): Promise<void>
 }
 
-/**
- * Encodes a chunk as one line of gzipped base64 (about a quarter of the size). `base64 -d FILE | zcat` decodes the
- * file.
- */
+/** Encodes a chunk as one line of gzipped base64. `base64 -d FILE | zcat` decodes a whole file. */
 function packed(bytes: Uint8Array): Buffer {
   return Buffer.from(`${gzipSync(bytes, { level: 3 }).toString('base64')}\n`)
 }
@@ -54,7 +51,9 @@ export function createReplica(
   isNew = false,
 ): JournalReplica {
   const files = new Map<string, Growing>()
-  const uploaders = hosts.map(host => pump(host, run, files, sessions, sleep, isNew))
+  const uploaders = hosts.map(host =>
+    pump(trackRemoteCopies(host, run, files, sessions, sleep, isNew), sleep),
+  )
   return {
     append(file, text, beforeEffect = false) {
       const before = files.get(file) ?? { bytes: Buffer.alloc(16_384), length: 0 }
@@ -95,22 +94,18 @@ interface Part {
   readonly bytes: Buffer
 }
 
-/**
- * Keeps one host's copies up to date. Files are uploaded in parallel, with one message in flight per file until the
- * final flush.
- */
-function pump(
+/** Tracks how much of each file one host has, and uploads the missing chunks. */
+function trackRemoteCopies(
   host: HostName,
   run: string,
   files: ReadonlyMap<string, Growing>,
   sessions: Sessions,
   sleep: (ms: number) => Promise<void>,
   isNew: boolean,
-): Pump {
+) {
   const sizes = new Map<string, Sent>()
   /** Files whose size on the host is not the expected size. */
   const mismatched = new Set<string>()
-  let working: Promise<void> | undefined
   let failures = 0
   const pendingChunks = (): readonly Part[] =>
     [...files].flatMap(([file, { bytes, length }]) => {
@@ -161,15 +156,28 @@ function pump(
       await sleep(RETRY_MS)
     }
   }
-  const work = async (): Promise<void> => {
-    for (let parts = pendingChunks(); parts.length > 0 && failures < MOST_FAILURES; parts = pendingChunks()) {
-      await uploadAll(parts)
-      if (!isFinishing && !isUrgent()) await waitForMoreData()
-    }
-  }
   /** True if a file has a large backlog or was never uploaded. A resume elsewhere needs all files. */
   const isUrgent = (): boolean =>
     [...files].some(([file, { length }]) => length - (sizes.get(file)?.bytes ?? -MUCH_BYTES) >= MUCH_BYTES)
+  return {
+    isUrgent,
+    needsUpload: (): boolean => failures < MOST_FAILURES && pendingChunks().length > 0,
+    uploadNextChunks: (): Promise<void> => uploadAll(pendingChunks()),
+  }
+}
+
+/** Schedules the uploads to one host, with one message in flight per file until the final flush. */
+function pump(
+  { isUrgent, needsUpload, uploadNextChunks }: ReturnType<typeof trackRemoteCopies>,
+  sleep: (ms: number) => Promise<void>,
+): Pump {
+  let working: Promise<void> | undefined
+  const work = async (): Promise<void> => {
+    while (needsUpload()) {
+      await uploadNextChunks()
+      if (!isFinishing && !isUrgent()) await waitForMoreData()
+    }
+  }
   let isFinishing = false
   let flush = (): void => undefined
   /** True once enough time has passed since the last upload. */
@@ -188,7 +196,7 @@ function pump(
       .catch(() => undefined)
       .finally(() => {
         working = undefined
-        if (failures < MOST_FAILURES && pendingChunks().length > 0) wake()
+        if (needsUpload()) wake()
       })
   }
   return {
@@ -197,16 +205,13 @@ function pump(
       isFinishing = true
       flush()
       // Send the remainder without waiting for the message in flight.
-      if (working !== undefined) await Promise.all([working, uploadAll(pendingChunks())])
+      if (working !== undefined) await Promise.all([working, uploadNextChunks()])
       while (working !== undefined) await working
     },
   }
 }
 
-/**
- * Returns how much of the file the host already has. Resets the host's copy if the copy is not a prefix of the local
- * file.
- */
+/** Returns how much of the file the host has. Resets a copy that is not a prefix of the local file. */
 async function agreed(
   host: HostName,
   path: string,

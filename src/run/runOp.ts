@@ -7,12 +7,9 @@ import type { Failure } from './event.ts'
 import { answerIn } from './observe.ts'
 import { copyOp } from './copyOp.ts'
 import { transfer } from './transfer.ts'
-import { shownLines } from './shown.ts'
+import { LAST_LINES, shownLines } from './shown.ts'
 import { waitUntil } from './waitFor.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
-
-/** Number of trailing output lines that a failure keeps. */
-const LAST_LINES = 15
 
 /** Failure of an op whose result is unknown. */
 export type Doubt = Extract<Failure, { why: 'in-doubt' }>

@@ -1,5 +1,7 @@
 import type { Redact } from './redact.ts'
 
+/** Number of trailing output lines that a failure keeps. */
+export const LAST_LINES = 15
 /** Longer output lines are split into pieces of this length. */
 const MOST_SHOWN = 64 * 1024
 
