@@ -117,7 +117,7 @@ it('asks for the name of the cluster before what nothing undoes, and repairs wha
   await expect(cluster.run(io => recover(repair, io), ['y'])).rejects.toMatchObject({ exit: 'unanswered' })
   await expect(cluster.run(io => recover({ ...repair, yes: true }, io))).rejects.toMatchObject({
     exit: 'unanswered',
-    help: 'say it beforehand: --yes-name dtr-ha',
+    help: 'confirm in advance with --yes-name dtr-ha',
   })
   spoilt = /emergency-repair/
   const failed = await cluster.run(io => recover(repair, io), ['dtr-ha'])

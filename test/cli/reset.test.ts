@@ -23,7 +23,7 @@ it('shows the plan and changes nothing without the name', async () => {
   expect(shown.out).toMatch(/Registry goes[^]*UCP goes[^]*Swarm goes/)
   await expect(cluster.run(io => reset(args, io))).rejects.toMatchObject({
     exit: 'unanswered',
-    help: 'say it beforehand: --yes-name minimal',
+    help: 'confirm in advance with --yes-name minimal',
   })
   await expect(cluster.run(io => reset(args, io), ['y'])).rejects.toMatchObject({ exit: 'unanswered' })
   await expect(cluster.run(io => reset({ ...args, yesName: 'dtr-ha' }, io))).rejects.toMatchObject({

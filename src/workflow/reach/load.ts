@@ -19,30 +19,29 @@ import { ownCertificates } from './certificates.ts'
 import { choose } from './choose.ts'
 import { leftOut } from './leaveOut.ts'
 
-/** A playbook without errors. */
 export interface ValidPlaybook {
-  /** As it was named on the command line. */
+  /** The playbook's path as typed on the command line. */
   readonly file: string
   readonly path: string
-  /** What files and secrets beside it are relative to. */
+  /** Base folder for the relative paths of files and secrets. */
   readonly folder: string
   readonly topology: Topology
   readonly digest: Digest
-  /** Values that it was given in place of its own, as 'NAME=VALUE'. */
+  /** Values of `--set`, as 'NAME=VALUE'. */
   readonly set: readonly string[]
-  /** Hosts that are neither asked nor changed, sorted. */
+  /** Sorted list of the excluded hosts, which are neither queried nor changed. */
   readonly without: readonly HostName[]
-  /** The warnings and notes that `validate` reports, without those about certificates. */
+  /** The warnings and notes that `validate` reports, except those about certificates. */
   readonly findings?: readonly Finding[]
-  /** Findings with their places in the file. */
+  /** Adds the file position to each finding. */
   readonly place: (findings: readonly Finding[]) => readonly PlacedFinding[]
 }
 
 /**
- * Reads a playbook; warnings are for `validate` and the plan.
- * @param without hosts and sites to leave out, separated by commas
- * @param only hosts, roles and names of steps: the rest is left out
- * @throws Quit after printing every problem, when there are errors
+ * Loads and validates a playbook. Warnings are not printed here.
+ * @param without value of `--without`
+ * @param only value of `--only`
+ * @throws Quit after printing all diagnostics, if there are errors
  */
 export async function loadValidPlaybook(
   file: string,
@@ -54,54 +53,61 @@ export async function loadValidPlaybook(
   const path = resolve(io.cwd, file)
   const set = io.set !== undefined && io.set.length > 0 ? io.set : valuesOf(path)
   rememberValues(path, file, set)
-  // Certificates are judged with the plan, which knows whether they are installed.
+  // Skip the certificate checks here. They run with the plan, which shows whether a certificate gets installed.
   const loaded = await readWhole(io.cwd === workingFolder() ? file : path, () => [], set)
   const { diagnostics, digest } = loaded
-  // As the playbook was named, whatever folder it was read from.
-  const nameOf = (name: string): string =>
+  // Show file names relative to the playbook's path as the user typed it.
+  const displayName = (name: string): string =>
     name === loaded.file ? file : join(dirname(file), relative(dirname(path), resolve(io.cwd, name)))
-  const read = loaded.topology && {
+  const baseTopology = loaded.topology && {
     ...loaded.topology,
     ...(loaded.topology.backup && { playbook: { file: basename(path), sha256: sha256Of(path) } }),
   }
-  const topology = read && prune ? { ...read, prune: true as const } : read
+  const topology = baseTopology && prune ? { ...baseTopology, prune: true as const } : baseTopology
   if (hasErrors(diagnostics) || topology === undefined || digest === undefined) {
-    const named = diagnostics.map(one => ({ ...one, file: nameOf(one.file) }))
+    const named = diagnostics.map(diagnostic => ({ ...diagnostic, file: displayName(diagnostic.file) }))
     io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
     throw new Quit('invalid', `${file} cannot be used; nothing was done`)
   }
   const place = (findings: readonly Finding[]): readonly PlacedFinding[] =>
-    findings.map(given => {
-      const finding = { ...given, ...(given.help !== undefined && { help: withFile(given.help, file) }) }
-      const [at] = loaded.place([finding])
-      return at === undefined || at.line === 0 || finding.path.length === 0
+    findings.map(original => {
+      const finding = {
+        ...original,
+        ...(original.help !== undefined && { help: withFile(original.help, file) }),
+      }
+      const [position] = loaded.place([finding])
+      return position === undefined || position.line === 0 || finding.path.length === 0
         ? { finding }
-        : { finding, place: `${nameOf(at.file)}:${at.line}:${at.column}` }
+        : { finding, place: `${displayName(position.file)}:${position.line}:${position.column}` }
     })
   io.admit?.({ path, digest })
-  const out = leftOut(without, topology)
+  const excluded = leftOut(without, topology)
   const common = { file, path, folder: dirname(path), digest, set, place, findings: loaded.findings ?? [] }
-  if (only === undefined) return { ...common, topology, without: out }
+  if (only === undefined) return { ...common, topology, without: excluded }
   const chosen = await choose(only, topology)
-  const all = [...new Set([...out, ...chosen.out])].sort()
-  if (chosen.only.hosts.every(host => all.includes(host)))
-    throw new Quit('usage', '--without leaves none of the hosts of --only', 'leave one of the two out')
-  return { ...common, topology: { ...topology, only: chosen.only }, without: all }
+  const allExcluded = [...new Set([...excluded, ...chosen.out])].sort()
+  if (chosen.only.hosts.every(host => allExcluded.includes(host)))
+    throw new Quit(
+      'usage',
+      '--without leaves none of the hosts of --only',
+      'remove either --without or --only',
+    )
+  return { ...common, topology: { ...topology, only: chosen.only }, without: allExcluded }
 }
 
-/** Returns the digest of a playbook file as a backup keeps it: in UTF-8. */
+/** Returns the SHA-256 of a playbook file after conversion to UTF-8, the form that a backup stores. */
 export function sha256Of(path: string): string {
   return createHash('sha256')
     .update(toUtf8(readFileSync(path)))
     .digest('hex')
 }
 
-/** Reads a playbook and everything that any rule has to say about it and the files that it names. */
-export function checkPlaybook(path: string, given: readonly string[] = []): Promise<Loaded> {
-  return readWhole(path, topology => ownCertificates(topology, dirname(path)), given)
+/** Loads a playbook and runs all rules on it and on the files that it names. */
+export function checkPlaybook(path: string, setValues: readonly string[] = []): Promise<Loaded> {
+  return readWhole(path, topology => ownCertificates(topology, dirname(path)), setValues)
 }
 
-/** The same for a text that came without a file. It has nothing beside it: no file that it names is read. */
+/** Validates playbook text that has no file. Files that the text names count as missing. */
 export function checkText(text: string): Promise<Loaded> {
   return whole(
     rules => readPlaybook(text, 'text', () => 'missing', rules),
@@ -111,28 +117,28 @@ export function checkText(text: string): Promise<Loaded> {
 
 type Rules = (topology: Topology) => readonly Finding[]
 
-/**
- * Interpreters of expressions and templates, and the catalog that own steps are put into, are loaded only for a playbook that has steps of its
- * own.
- */
-function readWhole(path: string, files: Rules, given: readonly string[]): Promise<Loaded> {
-  return whole(rules => loadPlaybook(path, rules, given), files)
+function readWhole(path: string, checkFiles: Rules, setValues: readonly string[]): Promise<Loaded> {
+  return whole(rules => loadPlaybook(path, rules, setValues), checkFiles)
 }
 
-async function whole(read: (rules: Rules) => Loaded, files: Rules): Promise<Loaded> {
-  let known: Topology | undefined
+/** Loads a playbook with all rules. The template engines and the catalog are imported only if it has custom steps. */
+async function whole(read: (rules: Rules) => Loaded, checkFiles: Rules): Promise<Loaded> {
+  let loadedTopology: Topology | undefined
   const loaded = read(topology => {
-    known = topology
-    return playbookRules(topology, files(topology))
+    loadedTopology = topology
+    return playbookRules(topology, checkFiles(topology))
   })
-  if (known?.steps === undefined || known.steps.length === 0) return loaded
+  if (loadedTopology?.steps === undefined || loadedTopology.steps.length === 0) return loaded
   const [{ loadToolsFor }, { products }] = await Promise.all([
     import('../../catalog/steps/tools.ts'),
     import('../../catalog/index.ts'),
   ])
-  await loadToolsFor(known)
-  const own = products.filter(product => product.place)
+  await loadToolsFor(loadedTopology)
+  const customStepProducts = products.filter(product => product.place)
   return loaded.under(topology =>
-    playbookRules(topology, [...files(topology), ...own.flatMap(product => product.rules(topology))]),
+    playbookRules(topology, [
+      ...checkFiles(topology),
+      ...customStepProducts.flatMap(product => product.rules(topology)),
+    ]),
   )
 }

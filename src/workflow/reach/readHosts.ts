@@ -17,37 +17,43 @@ import { namingSlowHosts } from './slowHosts.ts'
 import { offline, type Survey, survey } from './survey.ts'
 import { connectWorld, factsOf } from './connect.ts'
 
-/** What is there, what would happen, and the open sessions it was learnt through. */
+/** The result of reading the hosts, together with the open sessions. */
 export interface HostsRead {
   readonly world: World
   readonly sessions: Sessions
   readonly seen: Survey
-  /** The SSH keys that the hosts showed, where the way to them knows of such. */
+  /** The SSH host keys that the hosts presented, if the transport exposes them. */
   readonly hostKeys: Pins
 }
 
 /**
- * Asks the hosts; changes nothing.
- * @param to 'look': sessions that can change nothing, and only the secrets that questions need. 'change': those of the steps too,
- *   so that none is missed half-way.
- * @param pins SSH keys that the hosts must show, as they did when the plan was made
- * @param also something else whose secrets will be needed
- * @throws Quit when secrets are missing
+ * Connects to the hosts, reads their facts and compiles the plan. Changes nothing.
+ * @param access 'look' opens read-only sessions; 'change' also reads the steps' secrets, so that none is missing
+ * midway
+ * @param pins SSH host keys that the hosts must present
+ * @param alsoNeeded a value whose secret references must be read too
+ * @throws Quit if secrets are missing
  */
 export async function readHosts(
   playbook: ValidPlaybook,
   products: readonly Product[],
-  to: 'look' | 'change',
+  access: 'look' | 'change',
   io: Io,
   pins?: Pins,
-  also?: unknown,
+  alsoNeeded?: unknown,
 ): Promise<HostsRead> {
   const { topology, folder } = playbook
-  const bare = leaveOut(offline(topology, playbook.digest, products), playbook.without)
-  const facts = factsOf(products)
-  const probes = bare.refs.map(ref => facts.get(ref.fact)?.probe(ref.args))
+  const offlineSurvey = leaveOut(offline(topology, playbook.digest, products), playbook.without)
+  const definitions = factsOf(products)
+  const queries = offlineSurvey.refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
   const secret = await fetchSecrets(
-    secretsIn([topology.hosts, bare.refs, probes, to === 'change' ? bare.plan.steps : [], also]),
+    secretsIn([
+      topology.hosts,
+      offlineSurvey.refs,
+      queries,
+      access === 'change' ? offlineSurvey.plan.steps : [],
+      alsoNeeded,
+    ]),
     {
       env: io.env,
       folder,
@@ -56,10 +62,10 @@ export async function readHosts(
   const { hosts } = topology
   const ssh = { ...topology.ssh, ...(pins !== undefined && { pins }) }
   const { without } = playbook
-  const world = connectWorld({ hosts, without, ssh, folder, products, secret, may: to, io })
+  const world = connectWorld({ hosts, without, ssh, folder, products, secret, may: access, io })
   const sessions = openSessions(hosts, world.connect)
-  // On the way to the hosts while the questions are thought out.
-  for (const host of new Set(bare.refs.map(ref => ref.host)))
+  // Start connecting now, while the plan is still being compiled.
+  for (const host of new Set(offlineSurvey.refs.map(ref => ref.host)))
     if (!without.includes(host)) sessions.to(host).catch(() => undefined)
   const seen = await namingSlowHosts(sessions, io.err, watched =>
     survey(topology, playbook.digest, products, world, watched, without),
@@ -67,7 +73,7 @@ export async function readHosts(
   const guarded = withPlaybookFindings(
     guardQuorums(seen, without, topology, products === whole),
     playbook,
-    to === 'change' ? secret : undefined,
+    access === 'change' ? secret : undefined,
   )
   return {
     world,
@@ -77,11 +83,11 @@ export async function readHosts(
   }
 }
 
-/** The keys of all hosts that were asked something, in the order of their names. */
+/** Returns the SSH host keys of all queried hosts, sorted by host name. */
 async function keysOf({ refs, unreachable }: Survey, sessions: Sessions): Promise<Pins> {
-  const asked = [...new Set(refs.map(ref => ref.host))].filter(host => !unreachable.has(host)).sort()
+  const queriedHosts = [...new Set(refs.map(ref => ref.host))].filter(host => !unreachable.has(host)).sort()
   const keys = await Promise.all(
-    asked.map(async host => {
+    queriedHosts.map(async host => {
       const session = await sessions.to(host).catch(() => undefined)
       return [host, await session?.hostKey?.().catch(() => undefined)] as const
     }),
@@ -90,56 +96,58 @@ async function keysOf({ refs, unreachable }: Survey, sessions: Sessions): Promis
 }
 
 /**
- * The hosts that could not be asked, each with what to do.
- * @param leaving hosts that may be dead: they shall leave the cluster, or are left out
- * @param good where `--without` can be said: what it was said of. It is named as a way out when it leaves a host
- * @param orElse the way out where `--without` cannot be said
- * @throws Quit when there is one of the others
+ * Throws Quit that lists the unreachable hosts, each with advice.
+ * @param tolerated hosts that may be unreachable
+ * @param playbook if given, the help suggests `--without`, provided that a host would remain
+ * @param fallbackHelp advice to add when `--without` is not suggested
  */
 export function requireReachable(
   seen: Pick<Survey, 'unreachable'>,
-  leaving: readonly string[] = [],
-  good?: Pick<ValidPlaybook, 'topology' | 'without'>,
-  orElse = '',
+  tolerated: readonly string[] = [],
+  playbook?: Pick<ValidPlaybook, 'topology' | 'without'>,
+  fallbackHelp = '',
 ): void {
-  const lost = [...seen.unreachable.values()].filter(({ host }) => !leaving.includes(host))
-  if (lost.length === 0) return
-  // Hosts behind one that does not let us in all say the same.
-  const told = new Map<string, { readonly error: Unreachable; readonly hosts: string[] }>()
+  const errors = [...seen.unreachable.values()].filter(({ host }) => !tolerated.includes(host))
+  if (errors.length === 0) return
+  // Group identical errors, such as those of all hosts behind one failing jump host.
+  const byMessage = new Map<string, { readonly error: Unreachable; readonly hosts: string[] }>()
   for (const [name, error] of seen.unreachable) {
-    if (!lost.includes(error)) continue
-    const same = told.get(`${error.message}\n${error.help}`)
-    if (same === undefined) told.set(`${error.message}\n${error.help}`, { error, hosts: [name] })
-    else same.hosts.push(name)
+    if (!errors.includes(error)) continue
+    const group = byMessage.get(`${error.message}\n${error.help}`)
+    if (group === undefined) byMessage.set(`${error.message}\n${error.help}`, { error, hosts: [name] })
+    else group.hosts.push(name)
   }
-  const list = [...told.values()]
+  const list = [...byMessage.values()]
     .flatMap(({ error, hosts }) => [
       `  ${ofHost(error.host, clean(error.message))}`,
-      ...(hosts.length > 1 ? [`    so it is with ${hosts.join(', ')}`] : []),
+      ...(hosts.length > 1 ? [`    the same applies to ${hosts.join(', ')}`] : []),
       `    = help: ${clean(error.help)}`,
     ])
     .join('\n')
-  const gone = [...(good?.without ?? []), ...lost.map(one => one.host)]
-  const some = good !== undefined && Object.keys(good.topology.hosts).some(host => !gone.includes(host))
-  const only = good?.topology.only
-  // Hosts that were not chosen are left out anyway.
-  const out =
+  const excluded = [...(playbook?.without ?? []), ...errors.map(error => error.host)]
+  const hasHostsLeft =
+    playbook !== undefined && Object.keys(playbook.topology.hosts).some(host => !excluded.includes(host))
+  const only = playbook?.topology.only
+  // Omit hosts that `--only` already excludes.
+  const suggested =
     only === undefined
-      ? gone
-      : gone.filter(host => only.hosts.includes(host) || lost.some(one => one.host === host))
+      ? excluded
+      : excluded.filter(host => only.hosts.includes(host) || errors.some(error => error.host === host))
   throw new Quit(
     'unreachable',
-    `${lost.length === 1 ? 'a host' : `${lost.length} hosts`} could not be asked\n${list}`,
-    `nothing was changed${some ? `; --without ${out.join(',')} goes on with what does not need ${out.length === 1 ? 'it' : 'them'}` : orElse}`,
+    `${errors.length === 1 ? 'a host' : `${errors.length} hosts`} could not be asked\n${list}`,
+    `nothing was changed${hasHostsLeft ? `; --without ${suggested.join(',')} goes on with what does not need ${suggested.length === 1 ? 'it' : 'them'}` : fallbackHelp}`,
   )
 }
 
-/** So many of the findings that refuse a plan are said again behind it. */
+/** Maximum number of blocking findings that are repeated after the plan. */
 const MOST_REPEATED = 10
 
-/** @throws Quit when what was seen on the hosts breaks a rule. Its page of the plan may be far up by then, so the findings are said again */
-export function requireAllowed(seen: Pick<Survey, 'findings'>): void {
-  const errors = seen.findings.filter(finding => finding.severity === 'error')
+/**
+ * Throws Quit if any finding is an error. Repeats those findings, because the plan may have scrolled off the screen.
+ */
+export function requireAllowed(surveyed: Pick<Survey, 'findings'>): void {
+  const errors = surveyed.findings.filter(finding => finding.severity === 'error')
   if (errors.length === 0) return
   const codes = [...new Set(errors.map(finding => finding.code))]
   const more = errors.length - MOST_REPEATED

@@ -5,83 +5,88 @@ import type { Io } from './io.ts'
 
 const NOT_AGREED = 'not agreed to; nothing was changed'
 
-/** How many steps of a plan would or may run. */
+/** Counts the steps of a plan that will or may run. */
 export function movingSteps({ outlooks }: Pick<PlanReport, 'outlooks'>): number {
   const { run, depend } = counts(outlooks)
   return run + depend
 }
 
-/** Number of steps that would or may run and that nothing undoes. */
+/** Counts the irreversible steps that will or may run. */
 export function countIrreversible({ plan, outlooks }: PlanReport): number {
-  const held = new Set(outlooks.filter(outlook => outlook.will === 'hold').map(outlook => outlook.step))
+  const alreadyDone = new Set(
+    outlooks.filter(outlook => outlook.will === 'hold').map(outlook => outlook.step),
+  )
   return plan.steps.filter(
-    step => !held.has(step.id) && step.risk === 'irreversible' && step.undo === undefined,
+    step => !alreadyDone.has(step.id) && step.risk === 'irreversible' && step.undo === undefined,
   ).length
 }
 
-/** @throws Quit unless the person agrees; for what nothing undoes, a "y" typed out of habit is not enough */
+/**
+ * Asks the operator to confirm a plan. Irreversible steps require typing the cluster's name instead of "y".
+ * @throws Quit if the plan is not confirmed
+ */
 export async function consent(report: PlanReport, io: Io): Promise<void> {
   if (movingSteps(report) === 0) return
   if (!io.interactive)
     throw new Quit(
       'unanswered',
-      'nobody is there to agree to the plan; nothing was changed',
-      'say it beforehand: --yes',
+      'the plan needs confirmation, but this session is not interactive; nothing was changed',
+      'confirm in advance with --yes',
     )
   const { plan } = report
-  const final = countIrreversible(report)
-  if (final === 0) return requireWord('y', '\nGo on? [y/N] ', report, io)
-  const question = `\nNothing undoes ${final} of these steps. Type ${plan.name} to go on: `
+  const irreversibleCount = countIrreversible(report)
+  if (irreversibleCount === 0) return requireWord('y', '\nGo on? [y/N] ', report, io)
+  const question = `\nNothing undoes ${irreversibleCount} of these steps. Type ${plan.name} to go on: `
   return requireWord(plan.name, question, report, io)
 }
 
 /**
- * Puts a question about a plan that was shown. What the plan comes to is said once more where its beginning has left the screen.
- * @param wanted the only answer that is a yes; 'y' stands for 'yes' too
- * @throws Quit at any other answer, and at none
+ * Asks a question about a plan. Repeats the plan's summary first if the plan is longer than the screen.
+ * @param expected the answer that confirms; 'y' also accepts 'yes'
+ * @throws Quit for any other answer
  */
 export async function requireWord(
-  wanted: string,
+  expected: string,
   question: string,
   report: PlanReport,
   io: Io,
 ): Promise<void> {
   if (planText(report).split('\n').length > (io.terminal?.stream.rows ?? 24)) {
     const warnings = report.findings.filter(({ finding }) => finding.severity === 'warning').length
-    const more = warnings === 0 ? '' : `${count(warnings, 'warning')}: see the top of the plan\n`
-    io.err(`\n${planSummary(report, io.errPaint)}\n${io.errPaint.yellow(more)}`)
+    const warningNote = warnings === 0 ? '' : `${count(warnings, 'warning')}: see the top of the plan\n`
+    io.err(`\n${planSummary(report, io.errPaint)}\n${io.errPaint.yellow(warningNote)}`)
   }
-  const given = await io.question(question).catch((error: unknown) => {
+  const answer = await io.question(question).catch((error: unknown) => {
     throw error instanceof Quit && error.exit === 'interrupted' ? new Quit('interrupted', NOT_AGREED) : error
   })
-  if (wanted === 'y' ? /^\s*y(es)?\s*$/i.test(given) : given.trim() === wanted) return
+  if (expected === 'y' ? /^\s*y(es)?\s*$/i.test(answer) : answer.trim() === expected) return
   throw new Quit('unanswered', NOT_AGREED)
 }
 
 /**
- * Where a whole cluster goes or becomes another, only its name is a yes.
- * @param what will become of it, for the question: 'All of dtr-ha goes, and nothing undoes it'
- * @param said the name as the caller said it beforehand; `continues` is there where `resume` asks, which knows no --yes-name
- * @throws Quit unless it is the name of the plan's cluster
+ * Confirms a plan that destroys or replaces a cluster, by the cluster's name (typed, or given as `--yes-name`). With
+ * `continues`, the caller is `resume`, which has `--yes` instead.
+ * @param consequence the start of the prompt, such as 'All of dtr-ha goes, and nothing undoes it'
+ * @throws Quit unless the name matches
  */
 export async function requireName(
   report: PlanReport,
-  what: string,
-  { yesName: said, continues }: { readonly yesName?: string; readonly continues?: readonly string[] },
+  consequence: string,
+  { yesName: givenName, continues }: { readonly yesName?: string; readonly continues?: readonly string[] },
   io: Io,
 ): Promise<void> {
   const { name } = report.plan
-  if (movingSteps(report) === 0 || said === name) return
-  if (said !== undefined)
+  if (movingSteps(report) === 0 || givenName === name) return
+  if (givenName !== undefined)
     throw new Quit(
       'unanswered',
-      `--yes-name says ${said}, and the playbook is of ${name}; nothing was changed`,
+      `--yes-name is ${givenName}, but the playbook's cluster is named ${name}; nothing was changed`,
     )
   if (!io.interactive)
     throw new Quit(
       'unanswered',
-      'nobody is there to type the name of the cluster; nothing was changed',
-      `say it beforehand: ${continues === undefined ? `--yes-name ${name}` : '--yes'}`,
+      'the cluster name must be typed to confirm, but this session is not interactive; nothing was changed',
+      `confirm in advance with ${continues === undefined ? `--yes-name ${name}` : '--yes'}`,
     )
-  await requireWord(name, `\n${what}. Type ${name} to go on: `, report, io)
+  await requireWord(name, `\n${consequence}. Type ${name} to go on: `, report, io)
 }

@@ -60,6 +60,6 @@ it('says once what keeps us from all hosts behind a bastion that wants a code be
     said = (error as Quit).message
   }
   expect(said.match(/requires a second one \(keyboard-interactive\)/g)).toHaveLength(1)
-  expect(said).toContain('so it is with m1, m2, d1\n')
+  expect(said).toContain('the same applies to m1, m2, d1\n')
   expect(said).toContain('password: prompt:')
 })

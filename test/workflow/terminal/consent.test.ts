@@ -63,7 +63,7 @@ it('asks nothing about a plan in which nothing is to run', async () => {
 it('advises to name the cluster by a flag that the command knows', async () => {
   const help = async (args: Parameters<typeof requireName>[2]): Promise<unknown> =>
     requireName(report(half), 'All goes', args, heard('/').io).catch((error: unknown) => (error as Quit).help)
-  expect(await help({})).toBe('say it beforehand: --yes-name site')
+  expect(await help({})).toBe('confirm in advance with --yes-name site')
   // `resume --replan` of a reset or a restore.
-  expect(await help({ continues: ['run'] })).toBe('say it beforehand: --yes')
+  expect(await help({ continues: ['run'] })).toBe('confirm in advance with --yes')
 })
