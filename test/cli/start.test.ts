@@ -79,7 +79,7 @@ describe('runbook', () => {
     rmSync(folder, { recursive: true })
     expect(ended.code).toBe(11)
     expect(ended.stderr).toMatch(/^runbook: h1 \(.*127\.0\.0\.1:1\): .*\n {2}= help: [^\n]*\n$/)
-    expect(ended.stderr).not.toContain('fault of runbook')
+    expect(ended.stderr).not.toContain('bug in runbook')
   })
 
   it('says so when its output finds no room', async () => {
