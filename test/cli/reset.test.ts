@@ -28,7 +28,7 @@ it('shows the plan and changes nothing without the name', async () => {
   await expect(cluster.run(io => reset(args, io), ['y'])).rejects.toMatchObject({ exit: 'unanswered' })
   await expect(cluster.run(io => reset({ ...args, yesName: 'dtr-ha' }, io))).rejects.toMatchObject({
     exit: 'unanswered',
-    message: expect.stringContaining('the playbook is of minimal') as string,
+    message: expect.stringContaining("the playbook's cluster is named minimal") as string,
   })
   expect(normal(cluster.estate) === before).toBe(true)
 })
