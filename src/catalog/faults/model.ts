@@ -147,32 +147,10 @@ function apply(estate: Estate, host: string, kind: string, args: readonly string
     case 'skew-clock':
       os.skewMs += Number(args[0]) * 1000
       return [Number(args[0]) * 1000]
-    case 'lose-data': {
-      if (!engineIsUp(estate, host)) return 'the engine does not say where it keeps its data'
-      const before = engineState(estate, host)
-      const known = nodeOf(estate, host)?.node
-      const state = estate.hosts[host]?.state
-      if (state) state['docker'] = { swarm: null, containers: {}, volumes: {} }
-      if (known) known.silentMs = estate.clockMs
-      fellSilent(estate, host)
-      // UCP's data lives on the managers, so losing the last manager loses UCP.
-      const { ucp } = estate.shared
-      const hasManager = Object.keys(estate.hosts).some(
-        other => nodeOf(estate, other)?.node.role === 'manager',
-      )
-      if (hasManager || ucp === undefined) return [before as unknown as MutableJson]
-      Reflect.deleteProperty(estate.shared, 'ucp')
-      return [before as unknown as MutableJson, ucp]
-    }
-    case 'lose-images': {
-      const name = storeAt(estate, host, args[0] ?? '')
-      const { files, ...store } = storeOf(estate, name)
-      const isLost = ([path, content]: readonly [string, string]): boolean =>
-        content.startsWith('sha256:') || content === 'image' || path.startsWith('.runbook-restore-')
-      const all = Object.entries(files)
-      keepStore(estate, name, { ...store, files: Object.fromEntries(all.filter(file => !isLost(file))) })
-      return [name, Object.fromEntries(all.filter(isLost))]
-    }
+    case 'lose-data':
+      return wipeEngineData(estate, host)
+    case 'lose-images':
+      return removeStoredImages(estate, host, args)
     case 'expire-certificate': {
       const ucp = twinUcp(estate)
       if (!ucp) return 'there is no cert.pem and key.pem here'
@@ -183,6 +161,32 @@ function apply(estate: Estate, host: string, kind: string, args: readonly string
     default:
       return `there is no fault ${kind}`
   }
+}
+
+function wipeEngineData(estate: Estate, host: string): MutableJson {
+  if (!engineIsUp(estate, host)) return 'the engine does not say where it keeps its data'
+  const before = engineState(estate, host)
+  const known = nodeOf(estate, host)?.node
+  const state = estate.hosts[host]?.state
+  if (state) state['docker'] = { swarm: null, containers: {}, volumes: {} }
+  if (known) known.silentMs = estate.clockMs
+  fellSilent(estate, host)
+  // UCP's data lives on the managers, so losing the last manager loses UCP.
+  const { ucp } = estate.shared
+  const hasManager = Object.keys(estate.hosts).some(other => nodeOf(estate, other)?.node.role === 'manager')
+  if (hasManager || ucp === undefined) return [before as unknown as MutableJson]
+  Reflect.deleteProperty(estate.shared, 'ucp')
+  return [before as unknown as MutableJson, ucp]
+}
+
+function removeStoredImages(estate: Estate, host: string, args: readonly string[]): MutableJson {
+  const name = storeAt(estate, host, args[0] ?? '')
+  const { files, ...store } = storeOf(estate, name)
+  const isLost = ([path, content]: readonly [string, string]): boolean =>
+    content.startsWith('sha256:') || content === 'image' || path.startsWith('.runbook-restore-')
+  const all = Object.entries(files)
+  keepStore(estate, name, { ...store, files: Object.fromEntries(all.filter(file => !isLost(file))) })
+  return [name, Object.fromEntries(all.filter(isLost))]
 }
 
 /** Undoes a fault on a host that a recovery has abandoned. Returns true if the host's services stay off. */
