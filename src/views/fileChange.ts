@@ -6,7 +6,7 @@ import { visible } from '../plan/visible.ts'
 import { count } from './layout.ts'
 import { hiddenChanges, masked, maskedBefore } from './masked.ts'
 
-/** A managed file as a step leaves it, beside what is there. */
+/** The change that a step makes to one file on a host. */
 export interface FileChange {
   readonly step: string
   readonly host: string
@@ -14,19 +14,19 @@ export interface FileChange {
   readonly mode?: string
   readonly added: number
   readonly removed: number
-  /** A unified diff, secrets masked. Empty: only the mode or nothing changes. */
+  /** Unified diff with secrets masked. Empty if the content is unchanged or not shown. */
   readonly diff: string
-  /** Why there is no diff, or why it is not against what is there. */
+  /** Explains why the diff is missing or incomplete. */
   readonly note?: string
 }
 
 /**
- * What is there, by `host:path`; null: there is no such file. A file that is not in it was not read. Of steps that edit or copy a file the diff, by their
- * ids: nothing else of it leaves the host.
+ * Current file contents by `host:path`. Null means the file does not exist; a missing key means it was not read. For
+ * steps that edit or copy a file, the key is the step id and the value is only the diff.
  */
 export type Present = ReadonlyMap<string, string | null>
 
-/** Every file a step writes. References stay references, so no secret can be in a diff by way of the plan. */
+/** Lists the files that a step writes or edits. Secret references are not resolved, so diffs cannot reveal them. */
 export function fileChanges(step: Step, present: Present): readonly FileChange[] {
   return [
     ...step.run.flatMap(op => ('write' in op ? [fileChange(step, op, present)] : [])),
@@ -34,7 +34,6 @@ export function fileChanges(step: Step, present: Present): readonly FileChange[]
   ]
 }
 
-/** The file of which a step edits some lines. */
 export function editedFile({ goal }: Step): Check | undefined {
   return goal.find(({ fact }) => fact === 'step.line')
 }
@@ -47,21 +46,21 @@ function edits(step: Step, present: Present): readonly FileChange[] {
   return [{ step: step.id, host: edited.host, path, ...counted(diff) }]
 }
 
-/** What an edit changes, with three lines around it unless only the owner of the file may read them. */
-export function editDiff(path: string, before: string | null, after: string, isOwn: boolean): string {
-  const old = maskedBefore(before ?? '', after, isOwn)
-  return diffOf(path, before === null, old, after, isOwn ? 0 : 3).diff
+/** Shows three lines of context, or none if only the owner may read the file. */
+export function editDiff(path: string, before: string | null, after: string, isOwnerOnly: boolean): string {
+  const old = maskedBefore(before ?? '', after, isOwnerOnly)
+  return diffOf(path, before === null, old, after, isOwnerOnly ? 0 : 3).diff
 }
 
 function fileChange(step: Step, op: Extract<Op, { write: string }>, present: Present): FileChange {
   const host = op.on ?? step.host
   const path = op.replaces ?? op.write
-  const what = { step: step.id, host, path, mode: op.mode }
+  const target = { step: step.id, host, path, mode: op.mode }
   if (isPrivate(op.mode) && hasSecret(op.content))
-    return { ...what, added: 0, removed: 0, diff: '', note: 'its content is secret and not shown' }
+    return { ...target, added: 0, removed: 0, diff: '', note: 'its content is secret and not shown' }
   if (typeof op.content === 'object' && 'file' in op.content)
     return {
-      ...what,
+      ...target,
       ...counted(present.get(step.id) ?? ''),
       note: visible(`copy of ${showValue(op.content)}`),
     }
@@ -69,12 +68,12 @@ function fileChange(step: Step, op: Extract<Op, { write: string }>, present: Pre
   const after = showValue(op.content)
   if (last?.path !== path || last.before !== before || last.after !== after)
     last = { path, before, after, patch: patchOf(path, before, after) }
-  return { ...what, ...last.patch }
+  return { ...target, ...last.patch }
 }
 
 type Patch = Pick<FileChange, 'added' | 'removed' | 'diff' | 'note'>
 
-/** Many hosts get the very same file, one after another. */
+/** Caches the last diff, because consecutive hosts often receive the same file. */
 let last:
   | {
       readonly path: string
@@ -114,7 +113,6 @@ function counted(diff: string): Counted {
   }
 }
 
-/** What the diff itself does not say. */
 function noteOf(before: string | null | undefined, old: string): Pick<FileChange, 'note'> {
   if (before === undefined) return { note: 'what is there was not read, so all of it is shown as new' }
   const { values, lines } = hiddenChanges(old)
@@ -127,12 +125,10 @@ function noteOf(before: string | null | undefined, old: string): Pick<FileChange
   return notes.length === 0 ? {} : { note: notes.join(', ') }
 }
 
-/** Nobody but its owner may read it. */
 export function isPrivate(mode: string): boolean {
   return !/[4-7]/.test(mode.slice(-2))
 }
 
-/** A reference to a secret is part of it. */
 export function hasSecret(value: Value): boolean {
   if (typeof value === 'string') return false
   if ('secret' in value || ('fact' in value && value.fact.fact === 'step.secretAnswer')) return true
