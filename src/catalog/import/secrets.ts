@@ -5,8 +5,8 @@ export { isSecretName } from '../../plan/secretNames.ts'
 const VALUE = String.raw`("[^"]*"?|'[^']*'?|[^\s,;&"']+)`
 
 /**
- * Each has two groups: what stands before the value, and the value. People write prose here too ("Rotate the token of a replica"), so a name
- * alone is not enough. Bounded, so that a long text takes no longer than its length.
+ * Each pattern captures a prefix and a secret value. A separator is required, so that prose such as "Rotate the token
+ * of a replica" does not match. Repetitions are bounded to keep matching linear.
  */
 const patterns: readonly RegExp[] = [
   /(-----BEGIN (?:[A-Z]+ )*PRIVATE KEY-----)([^]*)/g,
@@ -17,13 +17,13 @@ const patterns: readonly RegExp[] = [
 ]
 
 /**
- * A text that somebody wrote, without the values that stand behind the name of a secret.
- * @param isKept of a value that only names one
+ * Replaces secret values in free text with '(hidden)'.
+ * @param isKept returns true for values to keep, such as references to a secret
  */
 export function withoutSecrets(text: string, isKept: (value: string) => boolean = () => false): string {
-  const hidden = (whole: string, before: string, value: string): string =>
+  const redactMatch = (whole: string, before: string, value: string): string =>
     isKept(value) ? whole : `${before}(hidden)`
-  return patterns.reduce((now, pattern) => now.replace(pattern, hidden), text)
+  return patterns.reduce((result, pattern) => result.replace(pattern, redactMatch), text)
 }
 
 export function holdsSecret(text: string): boolean {
