@@ -52,6 +52,28 @@ describe.skipIf(reason !== undefined)('hosts of the lab', () => {
     expect((await lab.host('d2').exec(`cat ${storageMount}/file`)).out).toBe('shared\n')
   })
 
+  test('the stand-in for NFS remembers a missing name unless told not to, keeps owners, and can be full', async () => {
+    const [d1, d2] = [lab.host('d1'), lab.host('d2')]
+    const mount = (folder: string, options: string): string =>
+      `mkdir ${folder} && mount -t nfs -o ${options} ${lab.host('lb1').address}:/export/registry ${folder}`
+    await d1.must(mount('/a', 'hard'))
+    await d2.must(`${mount('/a', 'hard')} && ${mount('/b', 'hard,lookupcache=positive')}`)
+    const found = 'for f in /a/new /b/new; do [ ! -e $f ] || echo $f; done'
+    expect(await d2.must(found)).toBe('')
+    await d1.must('mkdir /a/new && chown 5000 /a/new')
+    expect(await d2.must(found)).toBe('/b/new')
+
+    const asMember = 'setpriv --reuid 5000 --regid 5000 --clear-groups'
+    expect((await d2.exec(`${asMember} touch /b/file`)).err).toContain('Permission denied')
+    await d2.must(`${asMember} touch /b/new/file`)
+    expect(await d1.must('stat -c %u:%g /a/new/file')).toBe('5000:5000')
+
+    await lab.fillStorage()
+    expect((await d1.exec('cp /etc/passwd /a/copy')).err).toContain('No space left on device')
+    await lab.freeStorage()
+    await d1.must('cp /etc/passwd /a/copy')
+  })
+
   test('reboot comes back by itself with the same disk and key', async () => {
     const host = lab.host('m1')
     await host.exec('echo kept > /root/kept')

@@ -19,7 +19,7 @@ const usage = `usage: npm run lab -- COMMAND
                                      RELEASE: bullseye, bookworm or trixie, of one host as in lb1@trixie
   down                               take it away; the cache stays
   status                             hosts, addresses, on or off
-  ssh HOST[/USER] [COMMAND ...]      users: root, ops (group docker), adm (sudo by password)
+  ssh HOST[/USER] [COMMAND ...]      users: root, ops (group docker), adm (sudo by password), deploy
   kill|start|stop|reboot HOST ...    power cut, switch on, orderly shutdown, orderly reboot
   freeze|thaw HOST ...               every process stands still
   net show|heal|partition A B|loss HOST SHARE|cable HOST in|out
