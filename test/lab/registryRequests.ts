@@ -1,6 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto'
 import http from 'node:http'
 import https from 'node:https'
+import { createSecureContext, type SecureContext } from 'node:tls'
 
 /** All that a client knows of a registry. */
 export interface Access {
@@ -26,6 +27,15 @@ interface Answer {
 
 const digestOf = (data: Buffer): string => `sha256:${createHash('sha256').update(data).digest('hex')}`
 
+/** Reading the authorities anew would cost more than a request. */
+const contexts = new Map<string, SecureContext>()
+
+function contextTrusting(ca: string): SecureContext {
+  const context = contexts.get(ca) ?? createSecureContext({ ca })
+  contexts.set(ca, context)
+  return context
+}
+
 /** One request on a connection of its own, so that a balancer may give each to another member. @throws unless the status is `expected` */
 function ask(
   access: Access,
@@ -44,9 +54,10 @@ function ask(
       reject(new Error(`${what}: ${error.name === 'AbortError' ? 'no answer in time' : error.message}`))
     }
     const options = {
-      ...{ host: address, servername: name, ca, method, agent: false, auth: `${user}:${password}` },
+      ...{ host: address, servername: name, method, agent: false, auth: `${user}:${password}` },
       signal: AbortSignal.timeout(timeoutMs),
       hostname: address,
+      secureContext: contextTrusting(ca),
       headers: {
         host: url.host,
         accept: manifestType,

@@ -26,7 +26,18 @@ export const exampleSecrets = {
 
 /** Replaces the example's certificates of the open registry in `folder` by those of a new authority. */
 export async function issueCertificates(folder: string): Promise<void> {
-  const request = ['openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-days', '365']
+  const request = [
+    'openssl',
+    'req',
+    '-x509',
+    '-newkey',
+    'ec',
+    '-pkeyopt',
+    'ec_paramgen_curve:P-256',
+    '-nodes',
+    '-days',
+    '365',
+  ]
   const authority = ['-subj', `/CN=Lab authority ${String(Date.now())}`]
   await must([...request, ...authority, '-keyout', 'ca.key', '-out', 'registry-ca.pem'], { cwd: folder })
   await must(
