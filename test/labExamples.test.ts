@@ -1,8 +1,9 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import type { Document } from 'yaml'
-import { examplesFolder, fillExample, type OwnValues, readExample } from './lab/example.ts'
+import { copyExampleFiles, examplesFolder, fillExample, type OwnValues, readExample } from './lab/example.ts'
 import { editedExample } from './lab/playbook.ts'
 
 const own: OwnValues = {
@@ -54,6 +55,16 @@ describe("the lab's playbooks", () => {
     const playbook = fillExample('registry-ha.yml', own)
     playbook.setIn(['registry', 'uid'], 0)
     expect(departures('registry-ha.yml', playbook)).toEqual(['registry.uid'])
+  })
+
+  test("a lab's folder has no example with its made-up addresses", () => {
+    const folder = mkdtempSync(join(tmpdir(), 'runbook-examples-'))
+    copyExampleFiles(folder)
+    const copied = readdirSync(folder, { recursive: true })
+    rmSync(folder, { recursive: true })
+    expect(copied).toContain('drills/registry-total-loss.yml')
+    for (const playbook of ['dtr-ha.yml', 'drills/clusters/registry-backed-up.yml'])
+      expect(copied).not.toContain(playbook)
   })
 
   test('no lab writes a playbook of its own, or runs the registry as root', () => {

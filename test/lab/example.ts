@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
 import type { Playbook } from '../../src/playbook/schema.gen.ts'
@@ -21,6 +21,13 @@ export interface OwnValues {
 /** @param example a path in `playbooks/` */
 export const readExample = (example: string): Document =>
   parseDocument(readFileSync(join(examplesFolder, example), 'utf8'))
+
+/** Copies the files beside the examples, and no playbook: one that is not filled in would lead `runbook` to addresses outside the lab. */
+export function copyExampleFiles(folder: string): void {
+  const isPlaybook = (path: string): boolean =>
+    path.endsWith('.yml') && /^runbook:/m.test(readFileSync(path, 'utf8'))
+  cpSync(examplesFolder, folder, { recursive: true, filter: path => !isPlaybook(path) })
+}
 
 export const valuesOf = (document: Document): Playbook => document.toJS() as Playbook
 

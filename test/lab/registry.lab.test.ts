@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { changeArchive } from './archive.ts'
@@ -170,6 +170,9 @@ describe.skipIf(reason !== undefined)('registry-ha.yml through losses, an upgrad
         join(site.directory, 'answers.yml'),
         'storage: { by: storage team, answer: done }\ndeclare: { by: lead, answer: true }\n',
       )
+      // The drill of a total loss names another example.
+      const path = join(site.directory, `drills/${drill}.yml`)
+      writeFileSync(path, readFileSync(path, 'utf8').replace(/^cluster: .*/m, `cluster: ../${site.file}`))
       const words = ['--mode', 'live', '--yes', '--answers', 'answers.yml']
       console.info(await site.done('drill', 'run', `drills/${drill}.yml`, ...words))
       await expectNoChanges()

@@ -1,16 +1,16 @@
-import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
 import { makePlain } from './archive.ts'
 import { giveEarlierLives } from './earlierLife.ts'
-import { examplesFolder, fillExample, readExample, valuesOf } from './example.ts'
+import { copyExampleFiles, fillExample, readExample, valuesOf } from './example.ts'
 import { type Lab, labDown, labUp } from './harness.ts'
 import { type PlaceOptions, valuesFor } from './playbook.ts'
 import { outputOf, type RunbookEnd, runIn, type RunOptions } from './run.ts'
 import { exampleSecrets, issueCertificates } from './secrets.ts'
 
-/** An operator's copy of `playbooks/`, with one example filled in for a lab. */
+/** An operator's copy of `playbooks/`, whose only playbook is filled in for a lab. */
 export interface Site {
   readonly lab: Lab
   /** The playbook's folder, in which `runbook` is run. */
@@ -34,7 +34,7 @@ export interface Site {
 /** Copies the examples, and fills one in for a lab that is up. @param example a path in `playbooks/` */
 export async function placeExample(lab: Lab, example: string, options: PlaceOptions = {}): Promise<Site> {
   const copy = mkdtempSync(join(tmpdir(), 'runbook-lab-'))
-  cpSync(examplesFolder, copy, { recursive: true })
+  copyExampleFiles(copy)
   // A user's own key is closed to others. Git keeps no such mode for the example's.
   chmodSync(join(copy, 'everyday/keys/w1.key'), 0o600)
   const path = join(copy, example)
