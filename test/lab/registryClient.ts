@@ -31,7 +31,7 @@ interface Attempt {
 const everyMs = 50
 /** Every fifth attempt is a push. */
 const pushEvery = 5
-/** A turn is left out while so many attempts are open, so that a registry that comes back is not overrun. */
+/** A turn is left out while so many attempts are open, so that a registry that comes back is not overrun. Before the first image, all are pushes: then two. */
 const mostOpen = 40
 /** A phase goes on for so long after its work, to see the state that the work left. */
 const afterwardsMs = 2000
@@ -62,7 +62,7 @@ export class RegistryClient {
     const timer = setInterval(() => {
       // A timer that fires late makes up for the turns that it missed.
       for (; turns < (Date.now() - beganMs) / everyMs; turns++) {
-        if (open >= mostOpen) continue
+        if (open >= (this.acknowledged.length === 0 ? 2 : mostOpen)) continue
         open++
         attempts.push(this.attempt(attempts.length).finally(() => open--))
       }
@@ -109,9 +109,26 @@ export class RegistryClient {
       const reasons = Object.entries({ ...pushes.reasons, ...pulls.reasons }).map(
         ([reason, count]) => `${String(count)} × ${reason}`,
       )
-      return [name, seconds.toFixed(0), ...cells(pushes), ...cells(pulls), reasons.join('; ')]
+      const rate = (pushes.tried + pulls.tried) / seconds
+      return [
+        name,
+        seconds.toFixed(0),
+        rate.toFixed(0),
+        ...cells(pushes),
+        ...cells(pulls),
+        reasons.join('; '),
+      ]
     })
-    const head = ['phase', 's', 'pushes failed', 'longest gap', 'pulls failed', 'longest gap', 'reasons']
+    const head = [
+      'phase',
+      's',
+      'tries a second',
+      'pushes failed',
+      'longest gap',
+      'pulls failed',
+      'longest gap',
+      'reasons',
+    ]
     return [head, head.map(() => '---'), ...rows].map(row => `| ${row.join(' | ')} |`).join('\n')
   }
 
