@@ -14,12 +14,12 @@ const examples = `Examples:
   runbook demo                   all of it on a pretend cluster, needs nothing`
 
 /**
- * Thrown when a verb is found, so that yargs ends there: it would go on to lay out the verb's whole help, in case it is wanted after
- * all, which takes as long as Node's own start.
+ * Thrown to stop yargs as soon as a command matches. Otherwise yargs formats the command's help text, which takes as
+ * long as starting Node.
  */
 const found = new Error('a verb was found')
 
-/** Parses the command line and runs the verb. @returns the exit code @throws Quit for a command line that makes no sense */
+/** Parses the command line, runs the command and returns the exit code. Throws `Quit` for invalid arguments. */
 export async function runCommand(
   argv: readonly string[],
   version: string,
@@ -34,7 +34,7 @@ export async function runCommand(
       y => {
         for (const [name, word] of Object.entries(entry.words ?? {}))
           y.positional(name, { type: 'string', ...word, demandOption: entry.typed.includes(`<${name}>`) })
-        // To yargs a word that may be there often is a flag given often, of which only the last would count.
+        // yargs treats a variadic argument as a repeated flag, and would otherwise keep only the last value.
         if (entry.typed.endsWith('..]')) y.parserConfiguration({ 'duplicate-arguments-array': true })
         return y
           .options(
@@ -58,7 +58,7 @@ export async function runCommand(
           ? add(to, entry)
           : to.command(nameOf(entry), entry.does, y =>
               [...(entry.more ?? [])].reduce(
-                (inner, one) => add(inner, one),
+                (inner, subcommand) => add(inner, subcommand),
                 add(y, entry, entry.typed.replace(nameOf(entry), '$0')),
               ),
             ),
@@ -77,7 +77,7 @@ export async function runCommand(
     .parserConfiguration({
       'duplicate-arguments-array': false,
       'populate--': true,
-      // What stands behind -- is a command's words: 1.10 is not 1.1 there.
+      // Keep arguments after `--` as strings, so that 1.10 does not become 1.1.
       'parse-positional-numbers': false,
     })
     .version(version)

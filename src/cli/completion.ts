@@ -2,14 +2,14 @@ import { type FlagName, flags } from './flags.ts'
 import type { VerbEntry } from './verbEntry.ts'
 import { nameOf, verbTable } from './verbTable.ts'
 
-/** What may stand where the cursor is. */
+/** Shell completion candidates for the cursor position. */
 export interface Completion {
   readonly words: readonly { readonly word: string; readonly about: string }[]
-  /** Files are meant, those that are called so: '*.yml'; '*': any. The shell knows best how to list them. */
+  /** Glob patterns such as '*.yml' for files that the shell should offer itself. */
   readonly files?: readonly string[]
 }
 
-/** The ids of runs and drills in a folder, the newest last. */
+/** Lists the ids of the runs or drills in a folder, oldest first. */
 export type IdsIn = (folder: string) => readonly string[]
 
 const playbooks = ['*.yml', '*.yaml']
@@ -29,7 +29,7 @@ const everywhere = [
 ]
 const nothing: Completion = { words: [] }
 
-/** @param line the command line up to the cursor, as it was typed */
+/** Returns the completion candidates for a command line that ends at the cursor. */
 export function complete(line: string, idsIn: IdsIn): Completion {
   const typed = wordsOf(line)
   const [, first = '', ...rest] = typed
@@ -44,7 +44,7 @@ export function complete(line: string, idsIn: IdsIn): Completion {
   const [, named, value] = /^--([^=]+)=(.*)$/s.exec(current) ?? []
   if (named !== undefined && value !== undefined) {
     const { words, files } = valuesOf(entry, named)
-    return { words: words.map(one => ({ ...one, word: `--${named}=${one.word}` })), ...(files && { files }) }
+    return { words: words.map(candidate => ({ ...candidate, word: `--${named}=${candidate.word}` })), ...(files && { files }) }
   }
   const last = flagOf(before.at(-1))
   if (last !== undefined && takesValue(last)) return valuesOf(entry, last)
@@ -64,7 +64,7 @@ export function complete(line: string, idsIn: IdsIn): Completion {
   return { words: second, ...(files && { files }) }
 }
 
-/** Words as a shell would make them, the last one as far as it is written. */
+/** Splits a command line like a shell would. The last word may be incomplete or empty. */
 function wordsOf(line: string): readonly string[] {
   const words = line.match(/(?:\\.|'[^']*'?|"(?:\\.|[^"\\])*"?|[^\s\\'"])+/gs) ?? []
   const plainWords = words.map(word => word.replaceAll(/\\(.)|['"]/gs, '$1'))
@@ -83,7 +83,7 @@ function flagWords({ flags: own, instead }: VerbEntry): Completion['words'] {
   return own.map(name => ({ word: `--${name}`, about: instead?.[name]?.describe ?? flags[name].describe }))
 }
 
-/** What a flag may be given; files where it is any text, since most of those name one. */
+/** Completes a flag's value: its fixed choices if it has any, otherwise file names. */
 function valuesOf({ instead }: VerbEntry, name: string): Completion {
   if (!isFlag(name)) return nothing
   const flag = flags[name]
@@ -93,7 +93,7 @@ function valuesOf({ instead }: VerbEntry, name: string): Completion {
 
 const isFlag = (name: string): name is FlagName => Object.hasOwn(flags, name)
 
-/** The flag that a word names, without its value. */
+/** Returns the name of the flag for an argument such as `--out` or `-o`. */
 function flagOf(word: string | undefined): FlagName | undefined {
   const short = Object.entries(flags).find(([, flag]) => 'alias' in flag && word === `-${flag.alias}`)?.[0]
   const name = short ?? (word?.startsWith('--') === true ? word.slice(2) : '')
@@ -105,7 +105,7 @@ function takesValue(name: FlagName): boolean {
   return !('type' in flag && flag.type === 'boolean')
 }
 
-/** Whether a word after this one is its value. */
+/** True if the argument is a flag that takes the next argument as its value. */
 function isValue(word: string | undefined): boolean {
   const flag = flagOf(word)
   return flag !== undefined && takesValue(flag)

@@ -2,7 +2,7 @@ import type { VerbEntry } from './verbEntry.ts'
 
 const drillFile = { file: { describe: 'The drill' } }
 
-/** `drill` and its second words. */
+/** The `drill` command and its subcommands. */
 export const drillVerb: VerbEntry = {
   typed: 'drill [drill]',
   does: 'Break something on purpose and measure how it comes back; without a second word: its status',

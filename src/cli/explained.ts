@@ -12,7 +12,7 @@ import { majorityPages } from '../plan/majority.ts'
 import { withoutPages } from '../plan/without.ts'
 import { pages } from '../playbook/pages.ts'
 
-/** The page of every code, each once, by code. */
+/** The `runbook explain` page of every finding code, sorted by code. */
 export const codePages: readonly RulePage[] = [
   ...new Map(
     [
@@ -30,10 +30,10 @@ export const codePages: readonly RulePage[] = [
   ).values(),
 ].sort((a, b) => (a.code < b.code ? -1 : 1))
 
-/** The page of every kind of step, in the order of the products. */
+/** The `runbook explain` page of every step kind, in product order. */
 export const kindPages: readonly KindPage[] = products.flatMap(product => product.kinds)
 
-/** Every question that can be put to a host, by name. */
+/** Every fact that can be gathered from a host, sorted by name. */
 export const factPages: readonly Fact[] = products
   .flatMap(product => product.facts)
   .sort((a, b) => (a.name < b.name ? -1 : 1))

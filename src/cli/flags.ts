@@ -1,7 +1,7 @@
 import { planFormats } from '../views/planFormats.ts'
 import { outputs, RUNS_DIR } from '../workflow/terminal/options.ts'
 
-/** Every flag and the words that stand for files, once; which command takes which stands in `verbTable.ts`. */
+/** Definitions of all command-line flags. `verbTable.ts` lists which command accepts which flags. */
 export const flags = {
   file: { describe: 'The playbook', type: 'string', demandOption: true },
   json: { describe: 'Print the result as one JSON document', type: 'boolean', default: false },
@@ -257,7 +257,7 @@ export type FlagName = keyof typeof flags
 
 const lists: readonly FlagName[] = ['without', 'only', 'balancer', 'count', 'except']
 
-/** A flag that takes a list, and stands there twice: the first one would be dropped without a word. */
+/** Finds a list flag that was given twice. The parser would silently drop the first occurrence. */
 export function listedTwice(argv: readonly string[]): FlagName | undefined {
   return lists.find(
     name => argv.filter(word => word === `--${name}` || word.startsWith(`--${name}=`)).length > 1,

@@ -1,10 +1,10 @@
 import { readers } from '../workflow/terminal/givenValues.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 
-/** Where `--set` without `=` names a set of backups. */
+/** Commands for which `--set NAME` without `=` names a backup set. */
 const ofSets = ['backup', 'restore']
 
-/** The command among these words, if it reads a playbook. `drill` has words of its own. */
+/** Returns the command or `drill` subcommand in the arguments, if it reads a playbook. */
 function verbIn(argv: readonly string[]): string | undefined {
   const at = argv.findIndex(word => word === 'drill' || readers.includes(word))
   const verb = argv[at] === 'drill' ? `drill ${argv[at + 1] ?? ''}` : (argv[at] ?? '')
@@ -12,9 +12,8 @@ function verbIn(argv: readonly string[]): string | undefined {
 }
 
 /**
- * Takes `--set NAME=VALUE` out of a command line, where it may stand often. Parsers keep only one of each flag.
- * @returns the rest; for a command without such a flag all of it, so that the parser says so
- * @throws Quit when one has no `=`
+ * Extracts all `--set NAME=VALUE` options before parsing, because the parser keeps only the last value of a flag.
+ * Leaves the arguments unchanged for commands without `--set`.
  */
 export function takeValues(argv: readonly string[]): {
   readonly words: readonly string[]

@@ -9,7 +9,11 @@ import { isMute, isSomebodyThere } from '../workflow/terminal/mute.ts'
 import { pagerOf, showPaged } from '../workflow/terminal/pager.ts'
 import { steadyClock } from '../workflow/terminal/steadyClock.ts'
 
-/** The real one. `colour` undefined: as the streams and the environment say. `mute`: nobody is asked anything. */
+/**
+ * Creates the `Io` for the real process.
+ * @param colour forces colour on or off; detected from the terminal if undefined
+ * @param mute disables all prompts
+ */
 export function processIo(colour: boolean | undefined, mute = false): Io {
   const { stdout, stderr, stdin } = process
   const env = mute ? { ...process.env, RUNBOOK_NO_INPUT: '1' } : process.env
@@ -19,7 +23,7 @@ export function processIo(colour: boolean | undefined, mute = false): Io {
   const coloured = { out: colour ?? (stdout.isTTY && mayPaint), err: colour ?? (stderr.isTTY && mayPaint) }
   const paint = (yes: boolean, stream: NodeJS.WriteStream): Paint => ({
     ...(yes ? createColors(true) : noPaint),
-    // Asked each time: terminals are resized.
+    // Read the width on every access, because the terminal can be resized.
     get columns() {
       return columnsOf(stream)
     },
@@ -53,7 +57,7 @@ export function processIo(colour: boolean | undefined, mute = false): Io {
         )
       const reader = createInterface({ input: stdin, output: stderr })
       const gone = new AbortController()
-      // Ctrl-C and Ctrl-D leave a question without an answer for ever, unless somebody takes it back.
+      // Abort the prompt on Ctrl-C or Ctrl-D, since readline would otherwise wait forever.
       reader.once('SIGINT', () => gone.abort()).once('close', () => gone.abort())
       const ends = signal === undefined ? gone.signal : AbortSignal.any([gone.signal, signal])
       try {
@@ -68,7 +72,7 @@ export function processIo(colour: boolean | undefined, mute = false): Io {
   }
 }
 
-/** Long lines are hard to read, and on next to no columns a word a line is worse than what the terminal makes of it. */
+/** Returns the width to wrap text at: the terminal's width, clamped to a readable range. */
 function columnsOf({ isTTY, columns }: NodeJS.WriteStream): number {
   return isTTY && columns > 0 ? Math.min(noPaint.columns, Math.max(40, columns)) : noPaint.columns
 }

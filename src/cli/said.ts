@@ -1,6 +1,6 @@
 import { quote } from '../plan/quote.ts'
 
-/** What a plan can be told besides its playbook. */
+/** Flags that change what a plan covers. */
 export interface Said {
   readonly prune?: boolean
   readonly without?: string
@@ -8,7 +8,7 @@ export interface Said {
   readonly mayFail?: number
 }
 
-/** The same again for a command to type next, each with a space before it. */
+/** Formats the flags for a suggested follow-up command. Each flag has a leading space. */
 export function said({ prune, without, only, mayFail }: Said): string {
   return [
     ...(prune === true ? [' --prune'] : []),

@@ -2,7 +2,7 @@ import type { VerbEntry } from './verbEntry.ts'
 
 const change = { change: { describe: 'Its id, as `runbook team list` shows it' } }
 
-/** `team` and its second words. */
+/** The `team` command and its subcommands. */
 export const teamVerb: VerbEntry = {
   typed: 'team',
   does: 'Changes that several people approve and several workers carry out; without a second word: list them',

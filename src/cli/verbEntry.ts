@@ -1,31 +1,31 @@
 import type { FlagName } from './flags.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 
-/** What runs a command. Its arguments are typed where it is defined; the parser hands them over as they were typed. */
+/** A command handler. Each handler declares its own argument type and receives the parsed arguments. */
 type Verb = (args: never, io: Io) => Promise<number> | number
 
-/** A word without a name, as the parser describes it. */
+/** Description of a positional argument. */
 interface Word {
   readonly describe: string
   readonly choices?: readonly string[]
 }
 
-/** One command: what is typed, what it says of itself, which flags it takes, and where it is. */
+/** A command's syntax, help text, flags and handler. */
 export interface VerbEntry {
-  /** 'plan <file>': `<…>` must be there, `[…]` may. */
+  /** Usage string such as 'plan <file>'. `<…>` is required and `[…]` is optional. */
   readonly typed: string
   readonly does: string
-  /** The words of `typed`, by name. */
+  /** Positional arguments of the usage string, by name. */
   readonly words?: { readonly [name: string]: Word }
   readonly flags: readonly FlagName[]
-  /** Flags that mean something a little different here. */
+  /** Command-specific overrides for the description or choices of a flag. */
   readonly instead?: {
     readonly [flag in FlagName]?: { readonly describe?: string; readonly choices?: readonly string[] }
   }
-  /** What it cannot do without, for the message when it is not there. */
+  /** Description of the required arguments, for the error message when they are missing. */
   readonly needs?: string
-  /** Loaded only when it is called: a command line should not pay for the others. */
+  /** Imports the handler lazily, to keep startup fast. */
   readonly load: () => Promise<Verb>
-  /** Commands of two words that begin with this one's. */
+  /** Subcommands. */
   readonly more?: readonly VerbEntry[]
 }

@@ -3,7 +3,7 @@ import type { FlagName } from './flags.ts'
 import { teamVerb } from './teamVerb.ts'
 import type { VerbEntry } from './verbEntry.ts'
 
-/** What has a published schema. */
+/** Names of the JSON schemas that `runbook schema` can print. */
 const schemaNames = [
   'playbook',
   'plan',
@@ -24,7 +24,7 @@ const savedPlan = { describe: 'A saved plan' }
 const someRun = { run: { describe: 'Its id; by default the newest' } }
 const running: readonly FlagName[] = ['output', 'parallel', 'runs-dir', 'lock-timeout', 'despite-freeze']
 
-/** Every command there is, in the order of `--help`. */
+/** All commands, in the order in which `--help` lists them. */
 export const verbTable: readonly VerbEntry[] = [
   {
     typed: 'validate <file> [more..]',
@@ -371,7 +371,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
 ]
 
-/** 'plan' of 'plan <file>'. */
+/** Returns the command name from its usage string: 'plan' for 'plan <file>'. */
 export function nameOf({ typed }: VerbEntry): string {
   return typed.split(' ')[0] ?? ''
 }

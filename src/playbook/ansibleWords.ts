@@ -1,4 +1,4 @@
-/** What Ansible's keys of plays and tasks are called here, in the words of a help line. */
+/** Help text for each Ansible play or task keyword, naming the runbook equivalent. */
 const words: { readonly [key: string]: string } = {
   apt: "write 'package'",
   args: "write them under 'command'",
@@ -40,7 +40,7 @@ const words: { readonly [key: string]: string } = {
   yum: "write 'package'",
 }
 
-/** What Ansible's words for a state may be called here; which one depends on what has that state. */
+/** Candidate runbook equivalents of Ansible's `state` values. The right one depends on the step kind. */
 const states: { readonly [word: string]: readonly string[] } = {
   installed: ['present'],
   latest: ['present'],
@@ -51,14 +51,12 @@ const states: { readonly [word: string]: readonly string[] } = {
   unmounted: ['absent'],
 }
 
-/** The same for a value of which only these are possible. */
 export function stateInOurWords(word: string, choices: readonly string[]): string | undefined {
-  const ours = Object.hasOwn(states, word) ? states[word]?.find(one => choices.includes(one)) : undefined
-  return ours === undefined ? undefined : `that is Ansible's word; write '${ours}'`
+  const equivalent = Object.hasOwn(states, word) ? states[word]?.find(state => choices.includes(state)) : undefined
+  return equivalent === undefined ? undefined : `that is Ansible's word; write '${equivalent}'`
 }
 
-/** Undefined: it is none of Ansible's words, or has no counterpart. */
 export function inOurWords(key: string): string | undefined {
-  const ours = Object.hasOwn(words, key) ? words[key] : undefined
-  return ours === undefined ? undefined : `that is Ansible's word; ${ours}`
+  const help = Object.hasOwn(words, key) ? words[key] : undefined
+  return help === undefined ? undefined : `that is Ansible's word; ${help}`
 }

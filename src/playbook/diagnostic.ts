@@ -3,22 +3,22 @@ import { visible } from '../plan/visible.ts'
 import { type Lines, lineText, positionOf } from './lines.ts'
 import type { Range } from './placed.ts'
 
-/** A problem with its place, as a person or an editor needs it. */
+/** A problem and its position in a file, for display in a terminal or an editor. */
 export interface Diagnostic {
-  /** 'RB0122'. Never reused. */
+  /** Finding code such as 'RB0122'. Codes are never reused. */
   readonly code: string
   readonly severity: Finding['severity']
-  /** As the person named it. */
+  /** File path as the user typed it. */
   readonly file: string
-  /** From 1. 0: the file as a whole. */
+  /** Line number, starting at 1. Zero refers to the whole file. */
   readonly line: number
-  /** From 1, in UTF-16 units. */
+  /** Column number, starting at 1 and counted in UTF-16 code units. */
   readonly column: number
-  /** Exclusive, on the same line. */
+  /** End column on the same line, exclusive. */
   readonly endColumn: number
   readonly message: string
   readonly help?: string
-  /** The line of the source, or the part of a long one around the place; what looks like a secret is masked. Empty: none. */
+  /** The source line with secrets masked. Long lines are cut to the part around the column. */
   readonly excerpt: string
   /** Column of the excerpt's first character. */
   readonly excerptColumn: number
@@ -26,21 +26,21 @@ export interface Diagnostic {
 
 export const shownMax = 20
 
-/** The code of a secret that stands where a reference should: its place is the secret itself. */
+/** Finding code for a secret that is written in plain text instead of as a reference. */
 export const WRITTEN_OUT = 'RB0131'
 
 export function diagnosticAt(
-  at: { readonly file: string; readonly source: string; readonly lines: Lines },
+  origin: { readonly file: string; readonly source: string; readonly lines: Lines },
   range: Range,
-  what: Pick<Diagnostic, 'code' | 'severity' | 'message' | 'help'>,
+  problem: Pick<Diagnostic, 'code' | 'severity' | 'message' | 'help'>,
 ): Diagnostic {
-  const { line, column } = positionOf(at.lines, range.start)
-  const text = lineText(at.source, at.lines, line)
+  const { line, column } = positionOf(origin.lines, range.start)
+  const text = lineText(origin.source, origin.lines, line)
   const endColumn = Math.min(
     Math.max(column + range.end - range.start, column + 1),
     Math.max(text.length + 1, column + 1),
   )
-  const { code, severity, message, help } = what
+  const { code, severity, message, help } = problem
   const shown =
     code === WRITTEN_OUT
       ? text.slice(0, column - 1) + '*'.repeat(endColumn - column) + text.slice(endColumn - 1)
@@ -48,7 +48,7 @@ export function diagnosticAt(
   return {
     code,
     severity,
-    file: at.file,
+    file: origin.file,
     line,
     column,
     endColumn,
@@ -58,15 +58,15 @@ export function diagnosticAt(
   }
 }
 
-/** For what is wrong with the file as a whole: it is missing, too big, no text. */
+/** Creates a diagnostic without a line number, for example for a missing or oversized file. */
 export function diagnosticOfFile(
   file: string,
-  what: Pick<Diagnostic, 'code' | 'severity' | 'message' | 'help'>,
+  problem: Pick<Diagnostic, 'code' | 'severity' | 'message' | 'help'>,
 ): Diagnostic {
-  return { ...what, file, line: 0, column: 0, endColumn: 0, excerpt: '', excerptColumn: 1 }
+  return { ...problem, file, line: 0, column: 0, endColumn: 0, excerpt: '', excerptColumn: 1 }
 }
 
-/** By file and place, worst first on the same place, and the same thing at the same place only once. */
+/** Removes duplicates, then sorts by file, position and severity. */
 export function sorted(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
   const rank = { error: 0, warning: 1, note: 2 }
   const seen = new Set<string>()
@@ -90,10 +90,10 @@ export function hasErrors(diagnostics: readonly Diagnostic[]): boolean {
   return diagnostics.some(({ severity }) => severity === 'error')
 }
 
-/** For `--json`. Everything, not only the first twenty. */
+/** Returns the document that `--json` prints. Unlike terminal output, the list is never truncated. */
 export function diagnosticsJson(diagnostics: readonly Diagnostic[]): object {
   const count = (severity: Diagnostic['severity']) =>
-    diagnostics.filter(one => one.severity === severity).length
+    diagnostics.filter(diagnostic => diagnostic.severity === severity).length
   return {
     format: 'runbook.diagnostics/1',
     errors: count('error'),
@@ -105,7 +105,10 @@ export function diagnosticsJson(diagnostics: readonly Diagnostic[]): object {
 
 const excerptMax = 120
 
-/** Masked before it is cut, since the name of a secret may stand before the cut; not all of it, since a line may have a million characters. */
+/**
+ * Cuts a long line to the part around the column. Masking starts 500 characters earlier, because the key of a secret
+ * may precede the cut.
+ */
 function excerptOf(line: string, column: number): Pick<Diagnostic, 'excerpt' | 'excerptColumn'> {
   const start = line.length <= excerptMax ? 0 : Math.max(0, Math.min(column - 41, line.length - excerptMax))
   const before = Math.max(0, start - 500)
@@ -113,7 +116,7 @@ function excerptOf(line: string, column: number): Pick<Diagnostic, 'excerpt' | '
   return { excerpt, excerptColumn: start + 1 }
 }
 
-/** A secret written out by mistake must not reach a log by way of its own error. */
+/** Masks passwords and keys, so that an error message does not leak them into a log. */
 function masked(line: string): string {
   return line.replace(secretLine, hide).replace(secretMember, hide).replace(secretFlag, hide)
 }
@@ -122,7 +125,7 @@ const secretName =
   /(?:[A-Za-z]{0,40}[Pp]assword|passphrase|identity|secretKey|accessKey|accountKey|keyFile|key)["']?\s*:\s*/
     .source
 const noReference = /(?!env:|file:|files?\/|[&*]?[\w./-]*\.(?:pem|asc|gpg|key)\b)/.source
-/** Without braces around it a value goes on to the end of the line. */
+/** Matches a secret in block-style YAML, where the value extends to the end of the line. */
 const secretLine = new RegExp(`^([\\s-]*${secretName})${noReference}([^\\s{}].*)`)
 const secretMember = new RegExp(
   `(${secretName})${noReference}("(?:[^"\\\\]|\\\\.)*"?|'[^']*'?|[^\\s,{}][^,}#]*)`,
@@ -134,7 +137,7 @@ function hide(_: string, name: string, value: string): string {
   return name + '*'.repeat(value.trimEnd().length) + ' '.repeat(value.length - value.trimEnd().length)
 }
 
-/** On one line, and not without end: a playbook must not be able to write to the terminal, nor to fill it. */
+/** Truncates text and escapes control characters, so that a playbook cannot manipulate or flood the terminal. */
 function plain(text: string): string {
   const short = text.length > 500 ? `${text.slice(0, 500)}…` : text
   return visible(short.replace(/\s+/g, ' '))

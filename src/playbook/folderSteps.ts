@@ -8,7 +8,7 @@ import type { StepSpec } from './steps.ts'
 
 type FileKeys = NonNullable<Actions['file']>
 
-/** Nobody reads a plan with more files of one folder. */
+/** Maximum number of files in a copied folder. More would make the plan unreadable. */
 const MOST_FILES = 1000
 
 interface Around {
@@ -18,8 +18,8 @@ interface Around {
 }
 
 /**
- * A folder beside the playbook as steps: one for each file, folder and link in it, so that a plan says which of them change.
- * @param step the step that copies it, without its action
+ * Expands a folder copy into one step per file, subfolder and link, so that the plan shows which entries change.
+ * @param step the step that copies the folder, without its action
  */
 export function folderSteps(
   step: StepSpec,
@@ -31,12 +31,12 @@ export function folderSteps(
   const { name, hosts, before, after, when, forEach, risk, retries } = step
   const { source = '', path: to, mode, prune, ...more } = keys
   const here = [...path, 'file', 'source']
-  const odd = (['state', 'content', 'target', 'validate', 'extract'] as const).find(
+  const conflictingKey = (['state', 'content', 'target', 'validate', 'extract'] as const).find(
     key => more[key] !== undefined,
   )
-  if (odd !== undefined) {
-    const message = `'${source}' is a folder, which does not go with '${odd}'`
-    findings.push(find('RB0228', [...path, 'file', odd], message, `delete '${odd}'`))
+  if (conflictingKey !== undefined) {
+    const message = `'${source}' is a folder, which does not go with '${conflictingKey}'`
+    findings.push(find('RB0228', [...path, 'file', conflictingKey], message, `delete '${conflictingKey}'`))
   }
   if (tree.length === 0 || tree.length > MOST_FILES) {
     const message =
@@ -49,8 +49,8 @@ export function folderSteps(
     ...(more.owner !== undefined && { owner: more.owner }),
     ...(more.group !== undefined && { group: more.group }),
   }
-  const names = labelsOf(tree.map(one => one.name))
-  const each = {
+  const names = labelsOf(tree.map(entry => entry.name))
+  const inherited = {
     hosts,
     ...(before !== undefined && { before }),
     ...(after !== undefined && { after }),
@@ -70,11 +70,11 @@ export function folderSteps(
               source: `${source.replace(/\/+$/, '')}/${one.name}`,
               mode: mode ?? (one.runs ? '0755' : '0644'),
             }
-    return { name: `${name} ${names[i] ?? ''}`, ...each, actions: actionsOf({ file }, path, files) }
+    return { name: `${name} ${names[i] ?? ''}`, ...inherited, actions: actionsOf({ file }, path, files) }
   })
-  const rest: StepSpec = {
+  const pruneStep: StepSpec = {
     name: `${name}: nothing else`,
-    ...each,
+    ...inherited,
     actions: [{ kind: 'file', state: 'directory', path: to, keep: tree.map(one => one.name) }],
   }
   return {
@@ -85,26 +85,26 @@ export function folderSteps(
     ...(when !== undefined && { when }),
     ...(forEach !== undefined && { forEach }),
     actions: [],
-    steps: prune === true ? [...steps, rest] : steps,
+    steps: prune === true ? [...steps, pruneStep] : steps,
   }
 }
 
-/** Who may read a folder may enter it. */
+/** Adds the execute bit wherever the read bit is set, because folders need both. */
 function entered(mode: string): string {
   return mode.replace(/[0-7]{3}$/, bits => bits.replaceAll(/[4-7]/g, bit => String(Number(bit) | 1)))
 }
 
-/** Their names; where only other signs than letters and digits differ, with what tells them apart. */
+/** Returns a label for each file name. Names that differ only in case or punctuation get a hash suffix. */
 function labelsOf(names: readonly string[]): readonly string[] {
-  const keyOf = (name: string): string =>
+  const slugify = (name: string): string =>
     name
       .toLowerCase()
       .replaceAll(/[^\p{L}\p{M}\p{N}]+/gu, '-')
       .replaceAll(/^-|-$/g, '')
-  const times = new Map<string, number>()
-  for (const name of names) times.set(keyOf(name), (times.get(keyOf(name)) ?? 0) + 1)
+  const counts = new Map<string, number>()
+  for (const name of names) counts.set(slugify(name), (counts.get(slugify(name)) ?? 0) + 1)
   return names.map(name =>
-    keyOf(name) === '' || (times.get(keyOf(name)) ?? 0) > 1
+    slugify(name) === '' || (counts.get(slugify(name)) ?? 0) > 1
       ? `${name} (${createHash('sha256').update(name).digest('hex').slice(0, 6)})`
       : name,
   )

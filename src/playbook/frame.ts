@@ -32,23 +32,23 @@ export function renderDiagnostic(diagnostic: Diagnostic, isColoured: boolean): s
   return out.join('\n')
 }
 
-/** All of a file, at most twenty in full, and a line with the counts. */
+/** Renders up to twenty diagnostics, followed by a line with the totals. */
 export function renderDiagnostics(diagnostics: readonly Diagnostic[], isColoured: boolean): string {
   const shown = worstFirst(diagnostics).map(diagnostic => renderDiagnostic(diagnostic, isColoured))
   const more = diagnostics.length - shown.length
   return [...shown, `${countLine(diagnostics)}${more > 0 ? `; ${more} more not shown` : ''}`].join('\n\n')
 }
 
-/** '2 errors, 1 warning' or 'no problems'. */
+/** Returns a summary such as '2 errors, 1 warning' or 'no problems'. */
 export function countLine(diagnostics: readonly Diagnostic[]): string {
   const counts = (['error', 'warning', 'note'] as const).flatMap(severity => {
-    const count = diagnostics.filter(one => one.severity === severity).length
+    const count = diagnostics.filter(diagnostic => diagnostic.severity === severity).length
     return count === 0 ? [] : [`${count} ${severity}${count === 1 ? '' : 's'}`]
   })
   return counts.length === 0 ? 'no problems' : counts.join(', ')
 }
 
-/** When not all fit, errors are shown before the rest; by line within. */
+/** Selects the diagnostics to show, preferring errors when there are too many. Keeps the original order. */
 function worstFirst(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
   if (diagnostics.length <= shownMax) return diagnostics
   const kept = new Set(
@@ -59,17 +59,17 @@ function worstFirst(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
   return diagnostics.filter(one => kept.has(one))
 }
 
-/** The excerpt with tabs as one column each and what nobody sees spelt out, and where in it the caret stands. */
+/** Returns the excerpt with invisible characters escaped, and the position and length of the caret. */
 function windowOf({ excerpt, excerptColumn, column, endColumn }: Diagnostic): {
   text: string
   from: number
   length: number
 } {
-  const shown = (part: string): string => visible(part.replaceAll('\t', ' '))
+  const escapeText = (part: string): string => visible(part.replaceAll('\t', ' '))
   const [from, to] = [column - excerptColumn, endColumn - excerptColumn]
   return {
-    text: shown(excerpt),
-    from: from > excerpt.length ? from : shown(excerpt.slice(0, from)).length,
-    length: Math.max(1, shown(excerpt.slice(from, to)).length),
+    text: escapeText(excerpt),
+    from: from > excerpt.length ? from : escapeText(excerpt.slice(0, from)).length,
+    length: Math.max(1, escapeText(excerpt.slice(from, to)).length),
   }
 }

@@ -1,6 +1,6 @@
 import type { Path } from './placed.ts'
 
-/** The thing that the keys of a mapping name, and the form of such a name. */
+/** Describes the keys of a YAML mapping for error messages: what they name and which characters are allowed. */
 interface KeyNames {
   readonly of: string
   readonly form: string
@@ -39,7 +39,7 @@ const MAPPINGS: readonly (KeyNames & { readonly at: RegExp })[] = [
   },
 ]
 
-/** Describes the keys of the mapping at this path of a playbook; undefined for any other mapping. */
+/** Returns the naming rule for the keys of the mapping at this path, if there is one. */
 export function keyNames(path: Path): KeyNames | undefined {
   return MAPPINGS.find(({ at }) => at.test(path.join('.')))
 }

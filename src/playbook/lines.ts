@@ -7,7 +7,7 @@ export function linesOf(text: string): Lines {
   return starts
 }
 
-/** Line and column of an offset, both from 1; columns count UTF-16 units. */
+/** Converts an offset to a line and column, both starting at 1. Columns count UTF-16 code units. */
 export function positionOf(lines: Lines, offset: number): { readonly line: number; readonly column: number } {
   let [low, high] = [0, lines.length - 1]
   while (low < high) {
@@ -18,7 +18,7 @@ export function positionOf(lines: Lines, offset: number): { readonly line: numbe
   return { line: low + 1, column: offset - (lines[low] ?? 0) + 1 }
 }
 
-/** The text of a line without its end. */
+/** Returns the text of a line without the line break. */
 export function lineText(text: string, lines: Lines, line: number): string {
   return text.slice(lines[line - 1], lines[line] ?? text.length).replace(/\r?\n$/, '')
 }

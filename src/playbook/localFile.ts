@@ -7,32 +7,31 @@ import type { Path } from './placed.ts'
 import type { LocalFile } from './topology.ts'
 
 export interface ReadLocal {
-  /** Reads a file named relative to the playbook; a word instead of bytes says why it could not. */
+  /** Reads a file relative to the playbook. Returns the bytes, or a string with the reason for the failure. */
   (name: string): Uint8Array | 'missing' | 'unreadable' | 'too big' | 'of git'
-  /** Of a file of any size what a plan has to know, read piece by piece. Undefined: it cannot be read, or is too large for any step. */
+  /** Streams a file to compute its hash and size. Returns undefined if the file is unreadable or too large. */
   readonly sum?: (name: string) => { readonly sha256: string; readonly bytes: number } | undefined
-  /** How many bytes a file has, without reading it. Undefined: there is no such file. */
+  /** Returns the file size in bytes, or undefined if the file does not exist. */
   readonly size?: (name: string) => number | undefined
-  /** All that is in a folder, sorted, each folder before what is in it. Undefined: it is no folder. */
+  /** Lists a folder recursively, sorted, parents first. Returns undefined if the path is not a folder. */
   readonly tree?: (folder: string) => readonly TreeEntry[] | undefined
-  /** The names in a folder, sorted; none where it cannot be read. */
+  /** Returns the sorted names in a folder, or an empty list if the folder is unreadable. */
   readonly list?: (folder: string) => readonly string[]
 }
 
-/** Something in a folder. */
 export interface TreeEntry {
-  /** 'css/a.css' */
+  /** Path relative to the folder, such as 'css/a.css'. */
   readonly name: string
   readonly kind: 'file' | 'folder' | 'link'
-  /** Of a file: it is a program. */
+  /** True if the file is executable. */
   readonly runs?: true
-  /** Of a link. */
+  /** Target of a symbolic link. */
   readonly target?: string
 }
 
 export type Kind = 'certificate' | 'license' | 'public key' | 'text'
 
-/** Reads and pins one file, and finds what is wrong with it. The digest of a file that cannot be read is empty. */
+/** Reads a file, records its SHA-256 hash and validates its content. An unreadable file gets an empty hash. */
 export function pinFile(
   file: string,
   kind: Kind,
@@ -45,7 +44,7 @@ export function pinFile(
     const why = {
       missing: 'is not there',
       unreadable: 'cannot be read',
-      'of git': "is git's own, where jobs of CI keep the token that they were checked out with",
+      'of git': "is inside .git, where CI jobs keep their checkout token",
       'too big': kind === 'text' ? 'is too big' : 'is bigger than 1 MiB',
     }[content]
     return {
@@ -72,7 +71,10 @@ export function pinFile(
   return { pinned, findings: misfit(text, file, kind, path, find) }
 }
 
-/** Older licences are an object with a signed member, newer ones one signed token. Both begin with an object in base64: `{"`, or `{` and a line end. */
+/**
+ * Extracts the signed part of a licence: the `authorization` member of an older JSON licence, or the whole token of a
+ * newer one.
+ */
 function signedPart(text: string): string | undefined {
   return /"authorization"\s*:\s*"(e[wy][^"]+)"/.exec(text)?.[1] ?? /^\s*(eyJ\S+)\s*$/.exec(text)?.[1]
 }
@@ -113,7 +115,7 @@ function misfit(
       ),
     ]
   }
-  // Products give a certificate back with one line end behind it: another file would never be seen to be in force.
+  // UCP and DTR return certificates with exactly one trailing newline, so any other file would always look changed.
   if (kind === 'certificate' && text !== `${text.trim()}\n`) {
     return [
       find(

@@ -1,7 +1,7 @@
 import { cachesMissingFiles } from '../plan/nfsCache.ts'
 import type { StorageSpec } from './topology.ts'
 
-/** Adds `lookupcache=positive` to the options of an NFS export, unless the playbook decides on that cache itself. */
+/** Adds `lookupcache=positive` to the NFS mount options, unless the playbook sets `lookupcache` itself. */
 export function withFreshLookups(storage: StorageSpec): StorageSpec {
   if (storage.kind !== 'nfs') return storage
   const { options } = storage

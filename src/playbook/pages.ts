@@ -1,7 +1,7 @@
 import type { RulePage } from '../plan/finding.ts'
 import { textPages } from './textPages.ts'
 
-/** The pages of RB01xx (text and shape), RB02xx (references) and of what resolving finds. */
+/** Pages for `runbook explain`: syntax and schema errors (RB01xx), broken references (RB02xx) and related findings. */
 export const pages: readonly RulePage[] = [
   ...textPages,
   {
@@ -21,7 +21,7 @@ export const pages: readonly RulePage[] = [
   {
     code: 'RB0203',
     severity: 'error',
-    title: 'Jump hosts form a circle',
+    title: 'Jump hosts refer to each other in a loop',
     why: 'Each of these hosts can only be reached through the others.',
     fix: 'Make one of them reachable directly.',
   },
@@ -36,14 +36,14 @@ export const pages: readonly RulePage[] = [
     code: 'RB0205',
     severity: 'error',
     title: 'A file has the wrong content',
-    why: 'A certificate must be PEM, and a file that is sent in the clear must not contain a private key.',
+    why: 'A certificate must be in PEM format, and a file that is not treated as a secret must not contain a private key.',
     fix: 'The message says what was found.',
   },
   {
     code: 'RB0219',
     severity: 'warning',
     title: 'A script or template has Windows line ends',
-    why: 'It goes to the hosts as it is. Linux takes the carriage return for part of the line: the interpreter of a script is not found, and values in configuration files end in an invisible character.',
+    why: 'The file is copied to the hosts unchanged. Linux treats the carriage return as part of the line: the interpreter of a script is not found, and values in configuration files end in an invisible character.',
     fix: 'Save the file with LF line ends. If Git makes the others on checkout, write `* text=auto eol=lf` into `.gitattributes`.',
   },
   {
@@ -72,7 +72,7 @@ export const pages: readonly RulePage[] = [
     code: 'RB0211',
     severity: 'note',
     title: 'A host is not used',
-    why: 'It is in no section, is no jump host and has no role: runbook would only connect to it.',
+    why: 'The host is not named in any section, is not a jump host and has no role, so runbook would connect to it and do nothing.',
     fix: 'Name it in the section where it belongs, or delete it.',
   },
   {
@@ -85,7 +85,7 @@ export const pages: readonly RulePage[] = [
   {
     code: 'RB0214',
     severity: 'error',
-    title: 'A node is listed both as absent and as one that stays',
+    title: 'A node is listed both for removal and as a cluster member',
     why: 'A node that the playbook names as a member, or keeps (`keepNodes`), is not removed, so `absent.nodes` has no effect on it.',
     fix: 'To remove it, delete it from the managers, workers, replicas or `keepNodes`. To keep it, delete it from `absent.nodes`.',
   },
@@ -93,28 +93,28 @@ export const pages: readonly RulePage[] = [
     code: 'RB0217',
     severity: 'error',
     title: '`swarm.nodes` names a host that is no node',
-    why: 'Labels and availability belong to managers and workers of the swarm.',
+    why: '`swarm.nodes` names a host that is not part of the swarm',
     fix: 'Use the similar name that the message shows, or name the host under `swarm.workers`.',
   },
   {
     code: 'RB0218',
     severity: 'error',
     title: 'Two sections make a swarm',
-    why: '`ucp` starts a swarm with UCP on it, `swarm` one of plain engines. A host can be in only one swarm.',
-    fix: 'Keep the section of the swarm that you want.',
+    why: 'The playbook has both a `ucp` and a `swarm` section',
+    fix: 'Keep either the `ucp` section or the `swarm` section, and delete the other.',
   },
   {
     code: 'RB0220',
     severity: 'warning',
     title: 'A role has values but no hosts',
-    why: 'Nothing reads them. The name may be misspelt, or the hosts of this environment have no such role.',
+    why: 'No host has this role, so its values are never used. The role name may be misspelt, or this environment has no such hosts.',
     fix: 'Use the name that stands under `roles` of a host, or delete the entry.',
   },
   {
     code: 'RB0221',
     severity: 'error',
     title: 'Two roles of a host set different values',
-    why: 'A host takes the values of all its roles, and no role is nearer than another.',
+    why: 'A host takes the values of all its roles, and no role takes precedence over another.',
     fix: 'Set the value on the host itself, or in only one of the roles.',
   },
   {
@@ -128,42 +128,42 @@ export const pages: readonly RulePage[] = [
     code: 'RB0223',
     severity: 'error',
     title: '--set names a value that the playbook does not have',
-    why: 'Nothing would read it, so what you wanted would not happen.',
+    why: 'The playbook never reads this value, so setting it would have no effect.',
     fix: 'Use the similar name that the message shows, or add the name under `vars`; it may be left empty there.',
   },
   {
     code: 'RB0224',
     severity: 'error',
-    title: 'A step within a group has a place of its own',
-    why: '`before` and `after` put the whole group among the steps of products.',
+    title: 'A step inside a group has its own `before` or `after`',
+    why: '`before` and `after` position a whole group relative to the built-in steps, so they cannot be set on a step inside the group.',
     fix: 'Write them on the group, or take the step out of it.',
   },
   {
     code: 'RB0225',
     severity: 'error',
-    title: 'Files of steps use each other in a circle',
-    why: 'The list of steps would never end.',
+    title: 'Step files include each other in a loop',
+    why: 'Files that include each other with `uses` would expand to an endless list of steps.',
     fix: 'Let one of them do without the other.',
   },
   {
     code: 'RB0226',
     severity: 'error',
-    title: 'A file of steps needs other values',
-    why: 'The file says under `vars` what it takes; what is left empty there has to be given.',
+    title: 'The values under `with` do not match the step file',
+    why: 'A step file declares its parameters under `vars`. Parameters without a default must be passed under `with`.',
     fix: 'Give under `with` what the message names.',
   },
   {
     code: 'RB0228',
     severity: 'error',
-    title: 'A folder cannot be copied like this',
-    why: 'Each file of a folder becomes a step of its own, so that a plan says which of them change. An empty folder has none, and nobody reads a plan with thousands.',
+    title: 'A folder cannot be copied file by file',
+    why: 'Each file of a copied folder becomes a separate step, so that the plan shows which files change. This does not work for an empty folder or for more than 1000 files.',
     fix: 'Do what the message says. An archive of the folder is copied as one file, and unpacked with `extract`.',
   },
   {
     code: 'RB0212',
     severity: 'error',
     title: 'A host is both manager and worker',
-    why: 'A swarm node is one or the other.',
+    why: 'A swarm node is either a manager or a worker, never both.',
     fix: 'Name it in only one of the two lists.',
   },
   {
@@ -199,7 +199,7 @@ export const pages: readonly RulePage[] = [
   {
     code: 'RB0607',
     severity: 'error',
-    title: 'Several replicas, but no name for clients',
+    title: 'DTR has several replicas but no external URL',
     why: 'The external URL goes into the certificate and into redirects. Without it the certificate is only valid for 172.17.0.1, and logins fail.',
     fix: 'Add `dtr.externalUrl`, or a balancer with a `dtr` name.',
     sources: ['https://github.com/docker/docs/issues/4646'],
@@ -214,9 +214,9 @@ export const pages: readonly RulePage[] = [
   },
 ]
 
-/** @throws when a code has no page: a mistake in the code, not in a playbook. */
+/** Returns the severity of a finding code. Throws if the code has no page, which is a programming error. */
 export function severityOf(code: string): RulePage['severity'] {
-  const page = pages.find(one => one.code === code)
+  const page = pages.find(candidate => candidate.code === code)
   if (page === undefined) throw new Error(`problem ${code} has no page`)
   return page.severity
 }

@@ -1,14 +1,14 @@
-/** Offsets into the source, end exclusive. */
+/** Character offsets into the source text. The end is exclusive. */
 export interface Range {
   readonly start: number
   readonly end: number
 }
 
-/** A value with the places its parts were written at. What came by alias or merge key keeps the place it was written at. */
+/** A parsed YAML value with its source range. Values copied by an alias or merge key keep their original range. */
 export interface Placed {
   readonly value: unknown
   readonly range: Range
-  /** The alias or merge key by which it came here. */
+  /** Source range of the alias or merge key that copied the value here. */
   readonly by?: Range
   readonly members?: ReadonlyMap<string, { readonly key: Range; readonly node: Placed }>
   readonly items?: readonly Placed[]
@@ -16,7 +16,7 @@ export interface Placed {
 
 export type Path = readonly (string | number)[]
 
-/** The node at a path, or undefined when the file does not have it. */
+/** Returns the node at a path, or undefined if the file does not contain the path. */
 export function nodeAt(root: Placed, path: Path): Placed | undefined {
   let node: Placed | undefined = root
   for (const step of path) {
@@ -26,24 +26,24 @@ export function nodeAt(root: Placed, path: Path): Placed | undefined {
 }
 
 /**
- * Where to point for a path: a scalar at its value, a collection at its key. What is not in the file (a default) is
- * shown at the nearest thing above it that is.
+ * Returns the source range to highlight for a path: the value of a scalar, or the key of a collection. Falls back to
+ * the nearest ancestor if the path is not in the file.
  */
 export function placeOf(root: Placed, path: Path): Range {
   let node = root
-  let shown = firstOf(root)
+  let range = firstOf(root)
   for (const step of path) {
     const member = typeof step === 'string' ? node.members?.get(step) : undefined
     const next = typeof step === 'number' ? node.items?.[step] : member?.node
-    if (next === undefined) return shown
+    if (next === undefined) return range
     node = next
     const isScalar = node.members === undefined && node.items === undefined
-    shown = isScalar ? node.range : (member?.key ?? firstOf(node))
+    range = isScalar ? node.range : (member?.key ?? firstOf(node))
   }
-  return shown
+  return range
 }
 
-/** The key itself, for problems with the key and not with its value. */
+/** Returns the source range of a key rather than of its value. */
 export function keyPlaceOf(root: Placed, path: Path, key: string): Range {
   return nodeAt(root, path)?.members?.get(key)?.key ?? placeOf(root, path)
 }

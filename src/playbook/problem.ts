@@ -1,6 +1,6 @@
 import type { Range } from './placed.ts'
 
-/** Something wrong with a playbook, before it is known which line that is. */
+/** A problem in a playbook, located by character offsets instead of line and column. */
 export interface Problem {
   readonly code: string
   readonly message: string

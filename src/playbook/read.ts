@@ -29,35 +29,34 @@ import { type Source, Sources } from './sources.ts'
 import type { Topology } from './topology.ts'
 import { parseYaml } from './yaml.ts'
 
-/** 20,000 hosts fit; anything bigger is no playbook. */
+/** Maximum playbook size in bytes, which is enough for 20,000 hosts. */
 export const playbookBytesMax = 2 * 1024 * 1024
 const localBytesMax = 1024 * 1024
 
 export interface Loaded {
-  /** As the person named it. */
+  /** File path as the user typed it. */
   readonly file: string
   readonly source: string
-  /** Everything found, sorted by line. */
+  /** All diagnostics, sorted by line. */
   readonly diagnostics: readonly Diagnostic[]
-  /** The diagnostics as findings, for a plan. Present with the topology. */
+  /** The diagnostics converted to findings for the plan. Present whenever `topology` is present. */
   readonly findings?: readonly Finding[]
-  /** Present only when no diagnostic is an error. */
+  /** The resolved playbook. Present only if there are no errors. */
   readonly topology?: Topology
-  /** Of the topology: it changes when the meaning does, not when a comment or the order of hosts does. */
+  /** Hash of the topology. Editing comments or reordering hosts does not change it. */
   readonly digest?: Digest
-  /** Puts later findings (from facts) to their places in this file. */
+  /** Converts findings made after loading into diagnostics with line numbers in this file. */
   readonly place: (findings: readonly Finding[]) => readonly Diagnostic[]
-  /** The same text held to other rules. Nothing is read or parsed again. */
+  /** Checks the same playbook against different rules without parsing it again. */
   readonly under: (rules: Rules) => Loaded
 }
 
 type Rules = (topology: Topology) => readonly Finding[]
 
 /**
- * Reads a playbook and everything beside it that it names. Never throws for what is in the file or that it is missing:
- * that is what the diagnostics are for. `rules` adds the products' findings; they are asked even when there already are
- * errors, so that all problems of a file come in one go.
- * @param given values in place of the playbook's, as 'NAME=VALUE'
+ * Loads a playbook and the local files it refers to. Problems are returned as diagnostics, not thrown.
+ * @param rules product checks, which run even after errors so that all problems are reported together
+ * @param given `--set` overrides in the form 'NAME=VALUE'
  */
 export function loadPlaybook(path: string, rules: Rules = () => [], given: readonly string[] = []): Loaded {
   const text = readText(path)
@@ -74,7 +73,7 @@ export function loadPlaybook(path: string, rules: Rules = () => [], given: reado
   return readPlaybook(text, path, localReader(dirname(path)), rules, given)
 }
 
-/** The same for a text that is already there. */
+/** Like `loadPlaybook`, but takes the playbook text instead of reading a file. */
 export function readPlaybook(
   source: string,
   file: string,
@@ -85,43 +84,43 @@ export function readPlaybook(
   const at = { file, source, lines: linesOf(source) }
   const { root, problems } = parseYaml(source)
   const shape = root === undefined ? { problems: [] } : checkShape(root, source)
-  const isShaped = new Set(shape.problems.map(({ range }) => range.start))
-  // That 'no' is a text and 1.10 is 1.1 needs no saying where the schema has already refused it.
-  const isSaid = (code: string) => code === 'RB0114' || code === 'RB0115'
-  const fromText = problems.filter(({ code, range }) => !isSaid(code) || !isShaped.has(range.start))
+  const schemaErrorOffsets = new Set(shape.problems.map(({ range }) => range.start))
+  // Skip YAML warnings (unquoted `no`, `1.10` read as 1.1) for values that the schema has already rejected.
+  const isAmbiguousScalar = (code: string) => code === 'RB0114' || code === 'RB0115'
+  const fromText = problems.filter(({ code, range }) => !isAmbiguousScalar(code) || !schemaErrorOffsets.has(range.start))
   const placed = [...fromText, ...shape.problems].map(problem =>
     diagnosticAt(at, problem.range, { ...problem, severity: severityOf(problem.code) }),
   )
-  const own = { ...at, root: root ?? nowhere }
+  const mainSource = { ...at, root: root ?? nowhere }
   if (shape.playbook === undefined) {
-    const place = (findings: readonly Finding[]) => sorted(findings.map(one => inSource(one, own)))
+    const place = (findings: readonly Finding[]) => sorted(findings.map(finding => inSource(finding, mainSource)))
     const loaded: Loaded = { file, source, diagnostics: sorted(placed), place, under: () => loaded }
     return loaded
   }
   const sources = new Sources(file, read, find)
   const { topology, findings, placeOf: elsewhere } = resolve(shape.playbook, { read, sources, given })
-  const place = (some: readonly Finding[]) =>
+  const place = (laterFindings: readonly Finding[]) =>
     sorted(
-      some.map(one => {
-        const { path, source: other = own } = elsewhere(one.path) ??
-          sources.placeOf(one.path) ?? { path: one.path }
-        return inSource({ ...one, path }, other)
+      laterFindings.map(finding => {
+        const { path, source: other = mainSource } = elsewhere(finding.path) ??
+          sources.placeOf(finding.path) ?? { path: finding.path }
+        return inSource({ ...finding, path }, other)
       }),
     )
-  let known: Digest | undefined
-  const under = (held: Rules): Loaded => {
+  let cachedDigest: Digest | undefined
+  const under = (activeRules: Rules): Loaded => {
     const ofText = [...placed, ...sources.diagnostics]
-    const ofRules = [...findings, ...held(topology)]
+    const ofRules = [...findings, ...activeRules(topology)]
     const diagnostics = sorted([...ofText, ...place(ofRules)])
     const good = hasErrors(diagnostics)
       ? {}
-      : { topology, digest: (known ??= digest(topology)), findings: [...ofText.map(toFinding), ...ofRules] }
+      : { topology, digest: (cachedDigest ??= digest(topology)), findings: [...ofText.map(toFinding), ...ofRules] }
     return { file, source, diagnostics, place, under, ...good }
   }
   return under(rules)
 }
 
-/** A problem of the text has no path, so its message names the line. */
+/** Converts a syntax diagnostic to a finding. The line number goes into the message because there is no path. */
 function toFinding({ code, severity, message, help, file, line }: Diagnostic): Finding {
   return {
     code,
@@ -138,19 +137,19 @@ function inSource(finding: Finding, source: Source): Diagnostic {
 
 const nowhere: Placed = { value: null, range: { start: 0, end: 0 } }
 
-/** Files are named relative to the playbook. */
+/** Creates a reader that resolves file names relative to the given directory. */
 export function localReader(directory: string): ReadLocal {
-  const pathOf = (name: string): string => (isAbsolute(name) ? name : join(directory, name))
+  const resolvePath = (name: string): string => (isAbsolute(name) ? name : join(directory, name))
   const read = (name: string): ReturnType<ReadLocal> => {
-    if (isOfGit(pathOf(name))) return 'of git'
-    const content = bytesOf(pathOf(name), localBytesMax)
+    if (isOfGit(resolvePath(name))) return 'of git'
+    const content = bytesOf(resolvePath(name), localBytesMax)
     return content instanceof Uint8Array ? content : content.why
   }
   return Object.assign(read, {
-    sum: (name: string) => sumOf(pathOf(name)),
-    size: (name: string) => sizeOf(pathOf(name)),
-    list: (folder: string) => namesIn(pathOf(folder)),
-    tree: (folder: string) => treeOf(pathOf(folder)),
+    sum: (name: string) => sumOf(resolvePath(name)),
+    size: (name: string) => sizeOf(resolvePath(name)),
+    list: (folder: string) => namesIn(resolvePath(folder)),
+    tree: (folder: string) => treeOf(resolvePath(folder)),
   })
 }
 
@@ -167,10 +166,13 @@ function namesIn(folder: string): readonly string[] {
   }
 }
 
-/** More is not read: nobody wants a step for each. */
+/** Folder listing stops here, one entry above the limit of 1000, so that an oversized folder can be detected. */
 const MOST_ENTRIES = 1001
 
-/** What belongs to git stays here. Nothing at all where a folder in it cannot be read: what it has would seem to be gone. */
+/**
+ * Lists a folder recursively, skipping `.git`. Returns undefined if any subfolder is unreadable, because a partial list
+ * would make files look deleted.
+ */
 function treeOf(folder: string): readonly TreeEntry[] | undefined {
   const found: TreeEntry[] = []
   const visit = (below: string): void => {
@@ -194,7 +196,7 @@ function treeOf(folder: string): readonly TreeEntry[] | undefined {
   }
 }
 
-/** A plan shows what templates say, and the playbook may be a stranger's. Links are followed. */
+/** True if the path resolves into a `.git` folder. An untrusted playbook could otherwise print CI tokens in its plan. */
 function isOfGit(path: string): boolean {
   try {
     return realpathSync(path).toLowerCase().split(sep).includes('.git')
@@ -203,7 +205,7 @@ function isOfGit(path: string): boolean {
   }
 }
 
-/** Hosts have half a minute to say what a file holds, which is enough for this much. */
+/** Maximum size of a file to upload. Hosts must be able to hash it within 30 seconds. */
 const sentBytesMax = 2 * 1024 * 1024 * 1024
 const PIECE_BYTES = 1024 * 1024
 
@@ -214,10 +216,10 @@ function sumOf(path: string): { readonly sha256: string; readonly bytes: number 
     const stat = fstatSync(handle)
     if (!stat.isFile() || stat.size > sentBytesMax) return undefined
     const hash = createHash('sha256')
-    const piece = Buffer.allocUnsafe(PIECE_BYTES)
+    const buffer = Buffer.allocUnsafe(PIECE_BYTES)
     let bytes = 0
-    for (let read = readSync(handle, piece); read > 0; read = readSync(handle, piece)) {
-      hash.update(piece.subarray(0, read))
+    for (let read = readSync(handle, buffer); read > 0; read = readSync(handle, buffer)) {
+      hash.update(buffer.subarray(0, read))
       bytes += read
     }
     return { sha256: hash.digest('hex'), bytes }
@@ -228,7 +230,7 @@ function sumOf(path: string): { readonly sha256: string; readonly bytes: number 
   }
 }
 
-/** The text of a file, or why there is none. */
+/** Returns the text of a file, or a problem that explains why the file cannot be read. */
 export function readText(
   path: string,
   example = 'name a playbook; `playbooks/minimal.yml` is an example',
@@ -251,7 +253,7 @@ export function readText(
     return {
       code: 'RB0102',
       message: `'${path}' cannot be read: ${detail}`,
-      help: 'name a file that you may read',
+      help: 'give the path of a regular file that you have permission to read',
     }
   }
   const bytes = toUtf8(content)
@@ -272,7 +274,7 @@ function bytesOf(
 ): Uint8Array | { readonly why: 'missing' | 'unreadable' | 'too big'; readonly detail: string } {
   let handle: number | undefined
   try {
-    // Without O_NONBLOCK a named pipe would hold us for ever.
+    // Without O_NONBLOCK, opening a named pipe would block forever.
     handle = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
     const stat = fstatSync(handle)
     if (!stat.isFile())

@@ -7,13 +7,13 @@ import type { Playbook } from './schema.gen.ts'
 
 type Find = ReturnType<typeof finder>
 
-/** Roles the engine gives by itself; a playbook's own groups may not take their names. */
+/** Roles that runbook assigns automatically. Custom roles cannot use these names. */
 export const builtInRoles = ['manager', 'worker', 'dtr', 'loadBalancer'] as const
 
-/** Every place where the playbook names a host, with that name. */
+/** Lists every reference to a host in the playbook, with the path of the reference. */
 function namings(playbook: Playbook): readonly { readonly path: Path; readonly host: HostName }[] {
   const { ucp, swarm, dtr, registry, loadBalancer: balancer, backup, facts = {} } = playbook
-  const one = (host: string | undefined, ...path: Path) => (host === undefined ? [] : [{ path, host }])
+  const single = (host: string | undefined, ...path: Path) => (host === undefined ? [] : [{ path, host }])
   const list = (hosts: readonly string[] | undefined, ...path: Path) =>
     (hosts ?? []).map((host, i) => ({ path: [...path, i], host }))
   return [
@@ -26,20 +26,20 @@ function namings(playbook: Playbook): readonly { readonly path: Path; readonly h
     ...(balancer?.kind === 'external'
       ? [{ path: ['loadBalancer', 'host'], host: balancer.host }]
       : list(balancer?.hosts, 'loadBalancer', 'hosts')),
-    ...one(backup?.to.host?.name, 'backup', 'to', 'host', 'name'),
-    ...one(backup?.swarmHost, 'backup', 'swarmHost'),
-    ...one(backup?.replica, 'backup', 'replica'),
-    ...one(backup?.images?.snapshot?.host, 'backup', 'images', 'snapshot', 'host'),
-    ...Object.entries(facts).flatMap(([name, { host }]) => one(host, 'facts', name, 'host')),
+    ...single(backup?.to.host?.name, 'backup', 'to', 'host', 'name'),
+    ...single(backup?.swarmHost, 'backup', 'swarmHost'),
+    ...single(backup?.replica, 'backup', 'replica'),
+    ...single(backup?.images?.snapshot?.host, 'backup', 'images', 'snapshot', 'host'),
+    ...Object.entries(facts).flatMap(([name, { host }]) => single(host, 'facts', name, 'host')),
   ]
 }
 
-/** Names that lead nowhere, lists that say the same host twice, jumps in a circle, and hosts that nothing uses. */
+/** Checks host references for unknown names, duplicates, conflicts, jump host cycles and unused hosts. */
 export function checkReferences(playbook: Playbook, find: Find): readonly Finding[] {
-  const named = namings(playbook)
+  const references = namings(playbook)
   const names = Object.keys(playbook.hosts)
   const known = new Set(names)
-  const unknown = named
+  const unknown = references
     .filter(({ host }) => !known.has(host))
     .map(({ host, path }) =>
       find('RB0201', path, `no host '${host}' under 'hosts'`, suggestion(host, names, 'hosts')),
@@ -49,10 +49,10 @@ export function checkReferences(playbook: Playbook, find: Find): readonly Findin
     ...twice(playbook, find),
     ...doubleDuty(playbook, find),
     ...swarmAlone(playbook, find),
-    ...goneAndWanted(playbook, named, find),
+    ...goneAndWanted(playbook, references, find),
     ...jumps(playbook, find),
     ...ownRoles(playbook, find),
-    ...unused(playbook, named, find),
+    ...unused(playbook, references, find),
   ]
 }
 
@@ -102,7 +102,7 @@ function doubleDuty({ ucp, swarm, dtr }: Playbook, find: Find): readonly Finding
   })
 }
 
-/** What `swarm` says beside another section that makes a swarm, and of hosts that are none of its nodes. */
+/** Reports a `swarm` section that conflicts with `ucp`, and `swarm.nodes` entries that are not swarm members. */
 function swarmAlone({ ucp, swarm }: Playbook, find: Find): readonly Finding[] {
   if (swarm === undefined) return []
   const members = [...swarm.managers, ...(swarm.workers ?? [])]
@@ -130,7 +130,7 @@ function swarmAlone({ ucp, swarm }: Playbook, find: Find): readonly Finding[] {
   ]
 }
 
-/** Nodes that shall not be there any more, and are named as members all the same: nothing would happen. */
+/** Reports nodes that are listed under `absent.nodes` and also as cluster members. */
 function goneAndWanted(
   playbook: Playbook,
   named: ReturnType<typeof namings>,
@@ -177,7 +177,7 @@ function jumps(playbook: Playbook, find: Find): readonly Finding[] {
         ),
       ]
     }
-    const way = [name]
+    const chain = [name]
     for (
       let next: string | undefined = jump;
       next !== undefined && Object.hasOwn(hosts, next);
@@ -188,20 +188,20 @@ function jumps(playbook: Playbook, find: Find): readonly Finding[] {
           find(
             'RB0203',
             path,
-            `to reach '${name}' one would have to go through itself: ${[...way, name].join(' → ')}`,
+            `to reach '${name}' one would have to go through itself: ${[...chain, name].join(' → ')}`,
             'let one of them be reached directly: delete its jump',
           ),
         ]
       }
-      if (way.includes(next)) break // a circle further on, told at its own hosts
-      way.push(next)
+      if (chain.includes(next)) break // this cycle is reported for the hosts that form it
+      chain.push(next)
     }
     return []
   })
 }
 
 function ownRoles(playbook: Playbook, find: Find): readonly Finding[] {
-  // A group of one's own may have had this name before there was the section.
+  // `registry` is reserved only if that section exists, because older playbooks may use it as a custom role.
   const builtIn: readonly string[] = [...builtInRoles, ...(playbook.registry ? ['registry'] : [])]
   return Object.entries(playbook.hosts).flatMap(([name, { roles }]) =>
     (roles ?? []).flatMap((role, i) =>
@@ -221,14 +221,14 @@ function ownRoles(playbook: Playbook, find: Find): readonly Finding[] {
 
 function roleHelp(role: string, host: string, { swarm }: Playbook): string {
   const section = swarm === undefined ? 'ucp' : 'swarm'
-  const homes: { [role: string]: string } = {
+  const sectionByRole: { [role: string]: string } = {
     manager: `${section}.managers`,
     worker: `${section}.workers`,
     dtr: 'dtr.replicas',
     registry: 'registry.hosts',
     loadBalancer: 'loadBalancer.hosts',
   }
-  return `name '${host}' under '${homes[role] ?? ''}' instead`
+  return `name '${host}' under '${sectionByRole[role] ?? ''}' instead`
 }
 
 function unused(
@@ -237,7 +237,7 @@ function unused(
   find: Find,
 ): readonly Finding[] {
   const { ucp, swarm, dtr } = playbook
-  if (ucp === undefined && swarm === undefined && dtr === undefined) return [] // engines only: every host is meant
+  if (ucp === undefined && swarm === undefined && dtr === undefined) return [] // without a cluster, all hosts count as used
   const used = new Set([
     ...named.map(({ host }) => host),
     ...Object.values(playbook.hosts).map(({ jump }) => jump),

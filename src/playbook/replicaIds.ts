@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto'
 import type { HostName } from '../plan/step.ts'
 
 /**
- * The id of every replica: the playbook's own, or 12 hex digits from the playbook's name and the host's. Depends on
- * neither time nor order, and no two hosts get the same.
+ * Returns each replica's id: the one in the playbook, or 12 hex digits hashed from the playbook and host names. Derived
+ * ids are unique and deterministic.
  */
 export function replicaIds(
   playbook: string,

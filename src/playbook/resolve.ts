@@ -21,15 +21,15 @@ import { resolveValues, type Values } from './values.ts'
 
 export const find = finder(pages)
 
-/** What a playbook is resolved with. */
+/** Inputs other than the playbook itself that are needed to resolve it. */
 export interface Beside {
   readonly read: ReadLocal
   readonly sources: Sources
-  /** What `--set` says: 'NAME=VALUE'. */
+  /** `--set` overrides in the form 'NAME=VALUE'. */
   readonly given: readonly string[]
 }
 
-/** For a playbook that was not read from a file and names none. */
+/** Empty context for an in-memory playbook that refers to no files. */
 export const withNothing: Beside = {
   read: () => 'missing',
   sources: new Sources('', () => 'missing', find),
@@ -37,8 +37,8 @@ export const withNothing: Beside = {
 }
 
 /**
- * The playbook as meant. Pure but for `read`, which pins the files beside the playbook. The order of hosts in `hosts`
- * means nothing and changes nothing. With errors among the findings the topology is only good for finding more of them.
+ * Turns a playbook into a topology by applying defaults, resolving roles and hashing local files. If the findings
+ * contain errors, the topology is only good for further validation.
  */
 export function resolve(
   playbook: Playbook,
@@ -80,7 +80,7 @@ export function resolve(
     ...(swarm !== undefined && { swarm }),
     ...(dtr !== undefined && { dtr }),
     ...(registry !== undefined && { registry }),
-    // DTR mounts its export itself, and other options would mean reconfiguring every replica.
+    // Leave DTR's mount options unchanged, because changing them would reconfigure every replica.
     storage: registry === undefined ? storage : withFreshLookups(storage),
     ...(loadBalancer !== undefined && { loadBalancer }),
     ...(playbook.bundle !== undefined && {
@@ -104,10 +104,10 @@ export function resolve(
   return { topology, findings, placeOf }
 }
 
-function resolveFact({ format = 'text', secret, default: otherwise, ...asked }: WrittenFact): FactSpec {
+function resolveFact({ format = 'text', secret, default: fallback, ...command }: WrittenFact): FactSpec {
   return {
-    ...asked,
-    ...(otherwise !== undefined && { default: otherwise as Json }),
+    ...command,
+    ...(fallback !== undefined && { default: fallback as Json }),
     format,
     ...(secret === true && { secret }),
   }
@@ -119,7 +119,7 @@ function rolesOf({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbook): 
   const managers = unique(cluster?.managers ?? [])
   const roles: { [role: string]: HostName[] } = {
     manager: managers,
-    // A replica on a manager is refused by a rule; it must not join twice meanwhile.
+    // Exclude managers, so that a replica on a manager (an error reported elsewhere) does not join twice.
     worker:
       cluster === undefined
         ? []
@@ -129,11 +129,11 @@ function rolesOf({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbook): 
     loadBalancer:
       loadBalancer === undefined || loadBalancer.kind === 'external' ? [] : unique(loadBalancer.hosts),
   }
-  const own = Object.entries(hosts).flatMap(([name, host]) =>
+  const customRoles = Object.entries(hosts).flatMap(([name, host]) =>
     (host.roles ?? []).map(role => ({ name, role })),
   )
-  for (const role of unique(own.map(one => one.role)).sort()) {
-    roles[role] ??= unique(own.filter(one => one.role === role).map(one => one.name)).sort()
+  for (const role of unique(customRoles.map(entry => entry.role)).sort()) {
+    roles[role] ??= unique(customRoles.filter(entry => entry.role === role).map(entry => entry.name)).sort()
   }
   return roles
 }
@@ -141,10 +141,10 @@ function rolesOf({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbook): 
 function resolveSsh(playbook: Playbook, ssh: SshDefaults): SshSpec {
   const open = Object.entries(playbook.hosts)
     .map(([name, host]) => {
-      const said = { ...ssh, ...host }
-      return [name, (['user', 'port'] as const).filter(key => said[key] === undefined)] as const
+      const settings = { ...ssh, ...host }
+      return [name, (['user', 'port'] as const).filter(key => settings[key] === undefined)] as const
     })
-    .filter(([, left]) => left.length > 0)
+    .filter(([, unsetKeys]) => unsetKeys.length > 0)
     .sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     transport: ssh.transport ?? 'ssh2',

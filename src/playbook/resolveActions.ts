@@ -4,21 +4,21 @@ import type { OwnStep } from './schema.gen.ts'
 import type { ActionSpec, FileSpec } from './steps.ts'
 import type { LocalFile } from './topology.ts'
 
-/** How actions get at files beside the playbook. */
+/** Gives step actions access to local files next to the playbook. */
 export interface FilesBeside {
-  /** Pins a file beside the playbook and gives its text; '' when it cannot be had, which is then a finding. */
+  /** Hashes a local file and returns its text. An unreadable file yields a finding and empty text. */
   readonly text: (file: string, path: Path) => { readonly pinned: LocalFile; readonly text: string }
-  /** Pins a file that may be of any kind and size. */
+  /** Hashes a local file of any size, text or binary. */
   readonly copy: (file: string, path: Path) => LocalFile
-  /** Pins the files that a name with expressions may come to. */
+  /** Hashes all files that a name containing expressions could refer to. */
   readonly like: (name: string, path: Path) => NonNullable<FileSpec['sourceOf']>
-  /** What is in a folder beside the playbook. Undefined: it is none. */
+  /** Lists a local folder recursively. Returns undefined if the path is not a folder. */
   readonly tree: (folder: string) => readonly TreeEntry[] | undefined
-  /** Warns of Windows line ends in a file whose text is for Linux itself. */
+  /** Warns about Windows line endings in a file that Linux will interpret. */
   readonly lineEnds: (file: string, path: Path, isForLinux: (text: string) => boolean) => void
 }
 
-/** Actions whose keys are written out, and not given by one `${{ … }}`. */
+/** Step actions written as maps, excluding those given as a single `${{ … }}` expression. */
 export type Actions = { readonly [Key in keyof OwnStep]: Exclude<OwnStep[Key], string> }
 
 /** Every action that is written, with its defaults. */
@@ -37,7 +37,7 @@ export function actionsOf(
     const at = [...path, 'file', 'source']
     const sourceOf = source?.includes('${{') === true ? like(source, at) : undefined
     const pinned = source === undefined || sourceOf !== undefined ? undefined : copy(source, at)
-    // Other files may well be meant for Windows, and only be served from here.
+    // Only check executable files, since other files may be meant for Windows clients.
     const isRun = (words: string): boolean =>
       words.startsWith('#!') || /[1357]/.test(rest.mode?.slice(-3) ?? '')
     if (source !== undefined && pinned !== undefined) lineEnds(source, at, isRun)

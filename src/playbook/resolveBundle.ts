@@ -3,10 +3,10 @@ import type { StoreAddress } from '../plan/step.ts'
 import type { ReadLocal } from './localFile.ts'
 import type { BundledArchive, BundledFile, BundledPackage, BundleSpec } from './topology.ts'
 
-/** The list of an offline bundle, in its folder. */
+/** File name of the manifest inside an offline bundle folder. */
 export const BUNDLE_LIST = 'bundle.json'
 
-/** What the list says. Paths are relative to the folder. */
+/** Content of a bundle manifest. Paths are relative to the bundle folder. */
 export interface BundleList {
   readonly format: 'runbook.bundle/1'
   readonly archives: readonly Omit<BundledArchive, 'wrong'>[]
@@ -14,35 +14,35 @@ export interface BundleList {
 }
 
 /**
- * An offline bundle as its list has it, compared with the sizes of its files. What is wrong with it matters only where something of it is needed:
- * a cluster that stands is looked after without it. What the folder lacks may be in the store.
+ * Reads an offline bundle's manifest and checks the file sizes. Problems are recorded instead of reported, because they
+ * only matter when a step needs the file. Missing files may be in the bundle store.
  */
 export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddress): BundleSpec {
   const name = `${folder.replace(/\/+$/, '')}/${BUNDLE_LIST}`
-  const own = { folder, ...(store && { store }) }
-  const nothing = { ...own, archives: [], packages: [] }
+  const location = { folder, ...(store && { store }) }
+  const emptyBundle = { ...location, archives: [], packages: [] }
   const content = read(name)
   if (typeof content === 'string')
-    return { ...nothing, unusable: `${name} ${content === 'missing' ? 'is not there' : 'cannot be read'}` }
+    return { ...emptyBundle, unusable: `${name} ${content === 'missing' ? 'is not there' : 'cannot be read'}` }
   const list = listIn(decodeText(content))
-  if (list === undefined) return { ...nothing, unusable: `${name} is no list of \`runbook bundle\`` }
-  const seen = <One extends BundledFile>(one: One): One => {
-    const file = `${folder.replace(/\/+$/, '')}/${one.file}`
+  if (list === undefined) return { ...emptyBundle, unusable: `${name} is no list of \`runbook bundle\`` }
+  const checkSize = <One extends BundledFile>(entry: One): One => {
+    const file = `${folder.replace(/\/+$/, '')}/${entry.file}`
     const bytes = read.size?.(file)
     const wrong =
       bytes === undefined
         ? store
           ? undefined
           : 'is not there'
-        : bytes === one.bytes
+        : bytes === entry.bytes
           ? undefined
-          : `has ${String(bytes)} bytes, and ${String(one.bytes)} are listed`
-    return { ...one, file, ...(wrong !== undefined && { wrong }) }
+          : `has ${String(bytes)} bytes, and ${String(entry.bytes)} are listed`
+    return { ...entry, file, ...(wrong !== undefined && { wrong }) }
   }
-  return { ...own, archives: list.archives.map(seen), packages: list.packages.map(seen) }
+  return { ...location, archives: list.archives.map(checkSize), packages: list.packages.map(checkSize) }
 }
 
-/** The list in a text; undefined when it is none. */
+/** Parses a bundle manifest. Returns undefined if the text is not a valid manifest. */
 export function listIn(text: string): BundleList | undefined {
   let list: unknown
   try {
@@ -52,22 +52,22 @@ export function listIn(text: string): BundleList | undefined {
   }
   if (!isRecord(list) || list['format'] !== 'runbook.bundle/1') return undefined
   const { archives, packages } = list
-  const isWhole =
+  const isValid =
     Array.isArray(archives) &&
     archives.every(isArchive) &&
     Array.isArray(packages) &&
     packages.every(isPackage)
-  return isWhole ? { format: 'runbook.bundle/1', archives, packages } : undefined
+  return isValid ? { format: 'runbook.bundle/1', archives, packages } : undefined
 }
 
 function isRecord(value: unknown): value is { readonly [key: string]: unknown } {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** A file within the folder, and nowhere else. */
-function isFile(one: unknown): one is BundledFile {
-  if (!isRecord(one)) return false
-  const { file, sha256, bytes } = one
+/** True for a valid manifest entry whose path stays inside the bundle folder. */
+function isFile(entry: unknown): entry is BundledFile {
+  if (!isRecord(entry)) return false
+  const { file, sha256, bytes } = entry
   return (
     typeof file === 'string' &&
     /^[A-Za-z0-9][\w.+~:-]*(\/[A-Za-z0-9][\w.+~:-]*)*$/.test(file) &&
@@ -77,9 +77,9 @@ function isFile(one: unknown): one is BundledFile {
   )
 }
 
-function isArchive(one: unknown): one is BundledArchive {
-  if (!isRecord(one) || !isFile(one)) return false
-  const { product, version, image, unpackedBytes } = one as { readonly [key: string]: unknown }
+function isArchive(entry: unknown): entry is BundledArchive {
+  if (!isRecord(entry) || !isFile(entry)) return false
+  const { product, version, image, unpackedBytes } = entry as { readonly [key: string]: unknown }
   return (
     (product === 'ucp' || product === 'dtr') &&
     typeof version === 'string' &&
@@ -88,8 +88,8 @@ function isArchive(one: unknown): one is BundledArchive {
   )
 }
 
-function isPackage(one: unknown): one is BundledPackage {
+function isPackage(entry: unknown): entry is BundledPackage {
   return (
-    isRecord(one) && isFile(one) && typeof (one as { readonly [key: string]: unknown })['engine'] === 'string'
+    isRecord(entry) && isFile(entry) && typeof (entry as { readonly [key: string]: unknown })['engine'] === 'string'
   )
 }

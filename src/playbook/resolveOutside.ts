@@ -4,19 +4,19 @@ import type { DtrFrontendSpec, LoadBalancerSection, Playbook, StorageSection } f
 import type { Frontend, LoadBalancerSpec, StorageSpec } from './topology.ts'
 import { resolveAddress } from './virtualAddress.ts'
 
-/** Storage with its defaults. Half a pair of keys is a finding; the other half then reads as absent. */
+/** Applies defaults to the storage section. Reports S3 credentials of which only one key is given. */
 export function resolveStorage(
-  from: StorageSection,
+  section: StorageSection,
   find: ReturnType<typeof finder>,
   findings: Finding[],
 ): StorageSpec {
-  switch (from.kind) {
+  switch (section.kind) {
     case 'local':
     case 'path':
     case 'nfs':
-      return from
+      return section
     case 's3': {
-      const { accessKey, secretKey } = from
+      const { accessKey, secretKey } = section
       if ((accessKey === undefined) !== (secretKey === undefined)) {
         const [has, lacks] = accessKey === undefined ? ['secretKey', 'accessKey'] : ['accessKey', 'secretKey']
         findings.push(
@@ -30,52 +30,52 @@ export function resolveStorage(
       }
       return {
         kind: 's3',
-        bucket: from.bucket,
-        region: from.region,
-        ...(from.endpoint !== undefined && { endpoint: from.endpoint }),
-        rootDirectory: from.rootDirectory ?? '',
+        bucket: section.bucket,
+        region: section.region,
+        ...(section.endpoint !== undefined && { endpoint: section.endpoint }),
+        rootDirectory: section.rootDirectory ?? '',
         ...(accessKey !== undefined && { accessKey: { secret: accessKey } }),
         ...(secretKey !== undefined && { secretKey: { secret: secretKey } }),
-        secure: from.secure ?? true,
-        skipVerify: from.skipVerify ?? false,
-        v4auth: from.v4auth ?? true,
+        secure: section.secure ?? true,
+        skipVerify: section.skipVerify ?? false,
+        v4auth: section.v4auth ?? true,
       }
     }
     case 'azure':
-      return { ...from, accountKey: { secret: from.accountKey }, realm: from.realm ?? 'core.windows.net' }
+      return { ...section, accountKey: { secret: section.accountKey }, realm: section.realm ?? 'core.windows.net' }
     case 'gcs':
-      return { ...from, keyFile: { secret: from.keyFile }, rootDirectory: from.rootDirectory ?? '' }
+      return { ...section, keyFile: { secret: section.keyFile }, rootDirectory: section.rootDirectory ?? '' }
     case 'swift':
-      return { ...from, password: { secret: from.password } }
+      return { ...section, password: { secret: section.password } }
   }
 }
 
-export function resolveBalancer(from: LoadBalancerSection, hosts: Playbook['hosts']): LoadBalancerSpec {
+export function resolveBalancer(section: LoadBalancerSection, hosts: Playbook['hosts']): LoadBalancerSpec {
   const address =
-    from.kind === 'external' || from.address === undefined
+    section.kind === 'external' || section.address === undefined
       ? undefined
-      : resolveAddress(from.address, from.hosts, hosts)
-  // '*' is all of IPv4 alone.
-  const everywhere = address?.ip.includes(':') ? '::' : '*'
+      : resolveAddress(section.address, section.hosts, hosts)
+  // '*' binds IPv4 only, so an IPv6 address needs '::'.
+  const wildcardBind = address?.ip.includes(':') ? '::' : '*'
   const frontends = {
-    ...(from.ucp !== undefined && { ucp: resolveFrontend(from.ucp, everywhere) }),
-    ...(from.dtr !== undefined && { dtr: resolveFrontend(from.dtr, everywhere) }),
-    ...(from.registry !== undefined && { registry: resolveFrontend(from.registry, everywhere) }),
+    ...(section.ucp !== undefined && { ucp: resolveFrontend(section.ucp, wildcardBind) }),
+    ...(section.dtr !== undefined && { dtr: resolveFrontend(section.dtr, wildcardBind) }),
+    ...(section.registry !== undefined && { registry: resolveFrontend(section.registry, wildcardBind) }),
   }
-  if (from.kind !== 'external') {
-    return { kind: from.kind, hosts: from.hosts, ...(address && { address }), ...frontends }
+  if (section.kind !== 'external') {
+    return { kind: section.kind, hosts: section.hosts, ...(address && { address }), ...frontends }
   }
   return {
     kind: 'external',
-    host: from.host,
-    add: from.add,
-    remove: from.remove,
-    list: from.list,
+    host: section.host,
+    add: section.add,
+    remove: section.remove,
+    list: section.list,
     ...frontends,
   }
 }
 
-function resolveFrontend(from: DtrFrontendSpec, everywhere: string): Frontend {
-  const { name, port = 443, bind = everywhere, servedBy } = from
+function resolveFrontend(frontend: DtrFrontendSpec, defaultBind: string): Frontend {
+  const { name, port = 443, bind = defaultBind, servedBy } = frontend
   return { bind, name, port, ...(servedBy && { servedBy }) }
 }

@@ -20,12 +20,12 @@ import type {
 
 const find = finder(pages)
 
-/** Hosts by what they are: 'manager', 'worker', 'dtr', 'loadBalancer', and roles of the playbook's own. */
+/** Host names by role: 'manager', 'worker', 'dtr', 'loadBalancer' and custom roles. */
 export type Roles = { readonly [role: string]: readonly HostName[] }
-/** Pins a file beside the playbook; a file that cannot be had is a finding. */
+/** Hashes a local file. An unreadable file is reported as a finding. */
 export type Pin = (file: string, kind: Kind, path: Path) => LocalFile
 
-/** Which engine, on which hosts: every member, or all hosts of a playbook of own steps. */
+/** Resolves the Docker Engine version and its hosts: the cluster members, or all hosts if there is no cluster. */
 export function resolveDocker(
   { hosts, ucp, swarm, dtr, registry, docker }: Playbook,
   roles: Roles,
@@ -34,12 +34,12 @@ export function resolveDocker(
   const members = unique([...(roles['manager'] ?? []), ...(roles['worker'] ?? []), ...(roles['dtr'] ?? [])])
   if (docker === undefined) return { version: '', hosts: [] }
   const { install } = docker
-  // Where engines are for the registry's containers, a balancer needs none.
-  const spared =
+  // Load balancers do not need Docker if it is only installed to run the registry containers.
+  const balancersOnly =
     registry?.image === undefined
       ? []
       : (roles['loadBalancer'] ?? []).filter(host => !registry.hosts.includes(host))
-  const all = Object.keys(hosts).filter(host => !spared.includes(host))
+  const all = Object.keys(hosts).filter(host => !balancersOnly.includes(host))
   return {
     version: docker.version,
     hosts: (ucp ?? swarm ?? dtr) === undefined ? all.sort() : members,
@@ -59,7 +59,7 @@ export function resolveDocker(
   }
 }
 
-/** UCP as meant, with the names that its certificate must hold. Absent: the playbook has none. */
+/** Resolves the `ucp` section, including the names that UCP's certificate must cover. */
 export function resolveUcp(
   { hosts, ucp }: Playbook,
   roles: Roles,
@@ -97,7 +97,6 @@ export function resolveUcp(
   }
 }
 
-/** A swarm of plain engines as meant. Absent: the playbook has none. */
 export function resolveSwarm({ swarm }: Playbook, roles: Roles): SwarmSpec | undefined {
   if (swarm === undefined) return undefined
   const { unlockKey, ...written } = swarm
@@ -109,7 +108,7 @@ export function resolveSwarm({ swarm }: Playbook, roles: Roles): SwarmSpec | und
   }
 }
 
-/** The registry as meant: an id for each replica, and the name that clients know it by. Absent: the playbook has none. */
+/** Resolves the `dtr` section, including the replica ids and the external URL. */
 export function resolveDtr(
   { name, dtr, hosts }: Playbook,
   balancer: LoadBalancerSpec | undefined,
@@ -176,30 +175,30 @@ function repositoryFor(
   findings: Finding[],
 ): string {
   const { version, repository } = section
-  const rule = publicRepository(product, version)
-  if (repository === undefined) return rule
-  if (isPublicRepository(repository) && repository.replace(/^(index\.)?docker\.io\//, '') !== rule) {
+  const expected = publicRepository(product, version)
+  if (repository === undefined) return expected
+  if (isPublicRepository(repository) && repository.replace(/^(index\.)?docker\.io\//, '') !== expected) {
     findings.push(
       find(
         'RB0404',
         [product, 'repository'],
         `'${repository}' does not hold ${product}:${version}`,
-        `${product} ${version} is in '${rule}'; delete 'repository' to go by the rule`,
+        `${product} ${version} is in '${expected}'; delete 'repository' to go by the rule`,
       ),
     )
   }
   return repository
 }
 
-export function resolveCertificates(from: Certificates, path: Path, pin: Pin): CertificateSpec {
+export function resolveCertificates(certificates: Certificates, path: Path, pin: Pin): CertificateSpec {
   return {
-    ca: pin(from.ca, 'certificate', [...path, 'ca']),
-    cert: pin(from.cert, 'certificate', [...path, 'cert']),
-    key: { secret: from.key },
+    ca: pin(certificates.ca, 'certificate', [...path, 'ca']),
+    cert: pin(certificates.cert, 'certificate', [...path, 'cert']),
+    key: { secret: certificates.key },
   }
 }
 
-/** Each once, in the order of their first places. */
+/** Removes duplicates, keeping the first occurrence of each item. */
 export function unique<T>(items: readonly T[]): T[] {
   return [...new Set(items)]
 }

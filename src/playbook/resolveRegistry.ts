@@ -3,7 +3,7 @@ import { resolveCertificates, unique } from './resolveProducts.ts'
 import type { MirroredRegistry, Playbook, TokenServer } from './schema.gen.ts'
 import type { LoadBalancerSpec, RegistrySpec, TokenServerSpec } from './topology.ts'
 
-/** The open registry as meant, with the name that clients know it by. Absent: the playbook has none. */
+/** Resolves the `registry` section, including the external URL. */
 export function resolveRegistry(
   { registry, hosts }: Playbook,
   balancer: LoadBalancerSpec | undefined,
@@ -14,7 +14,7 @@ export function resolveRegistry(
   const [first = ''] = registry.hosts
   const front = balancer?.registry ?? { name: hosts[first]?.address ?? first, port }
   const scheme = certificates === undefined ? 'http' : 'https'
-  const isUsual = front.port === (certificates === undefined ? 80 : 443)
+  const isDefaultPort = front.port === (certificates === undefined ? 80 : 443)
   return {
     hosts: unique(registry.hosts),
     version: registry.version,
@@ -22,7 +22,7 @@ export function resolveRegistry(
     port,
     externalUrl:
       registry.externalUrl?.replace(/\/$/, '') ??
-      `${scheme}://${front.name.includes(':') ? `[${front.name}]` : front.name}${isUsual ? '' : `:${front.port}`}`,
+      `${scheme}://${front.name.includes(':') ? `[${front.name}]` : front.name}${isDefaultPort ? '' : `:${front.port}`}`,
     ...(registry.externalUrl !== undefined && { isUrlStated: true }),
     ...(certificates !== undefined && {
       certificates: resolveCertificates(certificates, ['registry', 'certificates'], pin),
@@ -44,12 +44,12 @@ export function resolveRegistry(
 }
 
 function resolveTokenServer(
-  { rootCertBundle, jwks, username, password, ...told }: TokenServer,
+  { rootCertBundle, jwks, username, password, ...settings }: TokenServer,
   pin: Pin,
 ): TokenServerSpec {
   const path = ['registry', 'tokenServer']
   return {
-    ...told,
+    ...settings,
     ...(rootCertBundle !== undefined && {
       rootCertBundle: pin(rootCertBundle, 'certificate', [...path, 'rootCertBundle']),
     }),

@@ -20,7 +20,6 @@ import { besideFile, type Named, nameOfFile, usedFile } from './usedFile.ts'
 
 type Find = ReturnType<typeof finder>
 
-/** What own steps need of the rest. */
 interface Beside extends FilesBeside {
   readonly sources: Sources
   readonly hosts: Playbook['hosts']
@@ -29,7 +28,7 @@ interface Beside extends FilesBeside {
   readonly findings: Finding[]
 }
 
-/** The person's own steps with their hosts resolved and their files pinned. */
+/** Resolves the hosts and local files of the user-defined steps. */
 export function resolveSteps(
   { steps = [], hosts }: Pick<Playbook, 'steps' | 'hosts'>,
   roles: Beside['roles'],
@@ -65,8 +64,8 @@ export function resolveSteps(
   const lineEnds: Beside['lineEnds'] = (file, path, isForLinux) => {
     const content = read(file)
     if (typeof content === 'string' || !isUtf8(content)) return
-    const words = Buffer.from(content).toString()
-    if (!words.includes('\r\n') || !isForLinux(words)) return
+    const source = Buffer.from(content).toString()
+    if (!source.includes('\r\n') || !isForLinux(source)) return
     const message = `'${file}' has Windows line ends, and goes to the hosts as it is`
     findings.push(find('RB0219', path, message, 'save it with LF line ends'))
   }
@@ -75,36 +74,36 @@ export function resolveSteps(
     files: matchingFiles(name, read).map(file => copy(file, path)),
   })
   const tree: Beside['tree'] = folder => (folder.includes('${{') ? undefined : read.tree?.(folder))
-  const beside: Beside = { sources, hosts, roles, find, findings, text, copy, like, lineEnds, tree }
+  const context: Beside = { sources, hosts, roles, find, findings, text, copy, like, lineEnds, tree }
   const names = Object.keys(hosts).sort()
-  return steps.map((step, i) => resolveStep(step, ['steps', i], { hosts: names, within: [] }, beside))
+  return steps.map((step, i) => resolveStep(step, ['steps', i], { hosts: names, within: [] }, context))
 }
 
-/** What a step has from the group around it. */
+/** Settings that a step inherits from its enclosing group. */
 type Around = Pick<StepSpec, 'hosts' | 'before' | 'after'> & {
   readonly group?: string
-  /** The files in which it stands besides the playbook, outermost first. */
+  /** Chain of step files that include this step through `uses`, outermost first. */
   readonly within: readonly string[]
 }
 
-function resolveStep(step: OwnStep, path: Path, around: Around, beside: Beside): StepSpec {
+function resolveStep(step: OwnStep, path: Path, inherited: Around, context: Beside): StepSpec {
   const { when, risk, onChange, atOnce, mayFail, drain, retries, uses } = step
-  // Who calls it otherwise is told so, and not that there is no item.
+  // Treat a misspelt `forEach` as present, to avoid a second error about an undefined `item`.
   const forEach = step.forEach ?? (Object.keys(step).some(isForEach) ? [] : undefined)
-  // One without any is told below.
+  // A missing name is reported by the check below.
   const name = step.name ?? (uses === undefined ? path.join(' ') : nameOfFile(uses))
-  const used = uses === undefined ? undefined : usedFile(step, path, around.within, beside)
+  const used = uses === undefined ? undefined : usedFile(step, path, inherited.within, context)
   const steps = uses === undefined ? step.steps : (used?.steps ?? [])
-  const within = used === undefined ? around.within : [...around.within, used.file]
-  requireName(step, path, beside)
-  requireOnGroup(step, path, around, beside)
-  const { before, after } = around.group === undefined ? step : around
+  const within = used === undefined ? inherited.within : [...inherited.within, used.file]
+  requireName(step, path, context)
+  requireOnGroup(step, path, inherited, context)
+  const { before, after } = inherited.group === undefined ? step : inherited
   const wanted =
     step.hosts === undefined
-      ? around.hosts
-      : hostsOf(step.hosts, [...path, 'hosts'], Object.keys(beside.hosts).sort(), beside)
-  const there = new Set(around.hosts)
-  const hosts = wanted.filter(host => there.has(host))
+      ? inherited.hosts
+      : hostsOf(step.hosts, [...path, 'hosts'], Object.keys(context.hosts).sort(), context)
+  const groupHosts = new Set(inherited.hosts)
+  const hosts = wanted.filter(host => groupHosts.has(host))
   const here = {
     ...(before !== undefined && { before }),
     ...(after !== undefined && { after }),
@@ -114,13 +113,13 @@ function resolveStep(step: OwnStep, path: Path, around: Around, beside: Beside):
   for (const { kind, keys } of whole)
     if (!/^\$\{\{[^]*\}\}$/.test(keys)) {
       const message = `'${shownPath([...path, kind])}' should be a map, and is a text`
-      beside.findings.push(
-        beside.find('RB0121', [...path, kind], message, 'write its keys out, or ${{ }} that gives a map'),
+      context.findings.push(
+        context.find('RB0121', [...path, kind], message, 'write its keys out, or ${{ }} that gives a map'),
       )
     }
-  const files = besideFile(around.within.at(-1), beside)
+  const files = besideFile(inherited.within.at(-1), context)
   const folder = written.file?.source === undefined ? undefined : files.tree(written.file.source)
-  const made: Omit<StepSpec, 'actions'> = {
+  const base: Omit<StepSpec, 'actions'> = {
     name,
     ...here,
     ...(when !== undefined && { when }),
@@ -134,14 +133,14 @@ function resolveStep(step: OwnStep, path: Path, around: Around, beside: Beside):
     written.file !== undefined &&
     Object.keys(written).filter(isAction).length === 1
   )
-    return folderSteps({ ...made, actions: [] }, written.file, folder, path, { ...beside, files })
+    return folderSteps({ ...base, actions: [] }, written.file, folder, path, { ...context, files })
   return {
-    ...made,
+    ...base,
     actions: actionsOf(written, path, files),
     ...(whole.length > 0 && { whole }),
     ...(steps !== undefined && {
-      steps: steps.map((one, i) =>
-        resolveStep(one, [...path, 'steps', i], { ...here, group: name, within }, beside),
+      steps: steps.map((child, i) =>
+        resolveStep(child, [...path, 'steps', i], { ...here, group: name, within }, context),
       ),
     }),
     ...(used !== undefined && {
@@ -155,7 +154,7 @@ function resolveStep(step: OwnStep, path: Path, around: Around, beside: Beside):
           ? drain
           : {
               ...drain,
-              on: hostsOf(drain.on, [...path, 'drain', 'on'], Object.keys(beside.hosts).sort(), beside),
+              on: hostsOf(drain.on, [...path, 'drain', 'on'], Object.keys(context.hosts).sort(), context),
             },
     }),
   }
@@ -165,7 +164,7 @@ function isForEach(key: string): boolean {
   return inOurWords(key)?.includes("'forEach'") ?? nearest(key, ['forEach']) !== undefined
 }
 
-/** A misspelt 'name' is told as an unknown key. */
+/** Reports a step without a name. A misspelt `name` key is already reported as an unknown key. */
 function requireName(step: OwnStep, path: Path, { find, findings }: Beside): void {
   if (step.name !== undefined || step.uses !== undefined) return
   if (Object.keys(step).some(key => nearest(key, ['name']) !== undefined)) return
@@ -173,7 +172,7 @@ function requireName(step: OwnStep, path: Path, { find, findings }: Beside): voi
   findings.push(find('RB0123', path, `'${shownPath(path)}' has no 'name'`, help))
 }
 
-/** Where a group stands among the steps of products holds for all of it. */
+/** Reports `before` or `after` on a step inside a group, since only the whole group can be positioned. */
 function requireOnGroup(step: OwnStep, path: Path, { group }: Around, { find, findings }: Beside): void {
   if (group === undefined) return
   for (const key of ['before', 'after'] as const)
@@ -187,7 +186,7 @@ function isAction(key: string): boolean {
   return playbookSchema.$defs['step']?.properties?.[key]?.$ref !== undefined
 }
 
-/** Actions whose keys are written out, and those that one `${{ … }}` gives. */
+/** Separates actions written as maps from actions given as a single `${{ … }}` expression. */
 function splitActions(step: OwnStep): {
   readonly written: Partial<Actions>
   readonly whole: readonly WholeAction[]
@@ -196,7 +195,7 @@ function splitActions(step: OwnStep): {
     typeof value === 'string' && isAction(key)
   const all: readonly (readonly [string, unknown])[] = Object.entries(step)
   return {
-    written: Object.fromEntries(all.filter(one => !isWhole(one))),
+    written: Object.fromEntries(all.filter(entry => !isWhole(entry))),
     whole: all.filter(isWhole).map(([kind, keys]) => ({ kind, keys }) as WholeAction),
   }
 }
@@ -207,13 +206,13 @@ function hostsOf(
   names: readonly HostName[],
   { roles, find, findings }: Beside,
 ): readonly HostName[] {
-  const found = wanted.flatMap((word, i) => {
-    if (names.includes(word)) return [word]
-    const role = Object.hasOwn(roles, word) ? roles[word] : undefined
+  const found = wanted.flatMap((name, i) => {
+    if (names.includes(name)) return [name]
+    const role = Object.hasOwn(roles, name) ? roles[name] : undefined
     if (role !== undefined) return role
     const known = [...names, ...Object.keys(roles)]
-    const help = suggestion(word, known, 'hosts and roles')
-    findings.push(find('RB0201', [...path, i], `no host and no role is called '${word}'`, help))
+    const help = suggestion(name, known, 'hosts and roles')
+    findings.push(find('RB0201', [...path, i], `no host and no role is called '${name}'`, help))
     return []
   })
   return [...new Set(found)]

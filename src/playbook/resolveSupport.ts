@@ -3,7 +3,7 @@ import type { finder } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { OwnSupport, Supported } from './topology.ts'
 
-/** Each product under its old and its new name. */
+/** Maps both the Docker and the Mirantis name of each product to its playbook section. */
 const products: { readonly [name: string]: Supported } = {
   ucp: 'ucp',
   mke: 'ucp',
@@ -13,7 +13,7 @@ const products: { readonly [name: string]: Supported } = {
   mcr: 'docker',
 }
 
-/** 'MSR 2.9: 2027-03-24', as people write it: letter case does not count, and '2.9.x' is 2.9. */
+/** Parses end-of-support entries such as 'MSR 2.9: 2027-03-24'. Names are case-insensitive and '2.9.x' means 2.9. */
 export function resolveSupport(
   dates: { readonly [line: string]: string },
   find: ReturnType<typeof finder>,
@@ -35,7 +35,7 @@ export function resolveSupport(
       findings.push(find('RB0125', path, `'${key}' is no line of a product`, help))
       return []
     }
-    // The schema has looked at the form. Of a day that no month has, JavaScript makes one of the next month.
+    // Detect impossible dates such as February 30, which JavaScript rolls over into the next month.
     const ms = Date.parse(`${ends}T00:00:00Z`)
     if (!Number.isNaN(ms) && !new Date(ms).toISOString().startsWith(ends))
       findings.push(find('RB0125', path, `there is no day ${ends}`, "write it as in '2027-03-24'"))

@@ -1,7 +1,7 @@
 import schema from '../../schemas/playbook.schema.json' with { type: 'json' }
 import type { Path } from './placed.ts'
 
-/** As much of JSON Schema as the house style uses. */
+/** The subset of JSON Schema that runbook's schemas use. */
 export interface SchemaNode {
   readonly $ref?: string
   readonly title?: string
@@ -20,29 +20,28 @@ export interface SchemaNode {
   readonly $defs?: { readonly [name: string]: SchemaNode }
 }
 
-/** The schema of playbooks, as shipped in `schemas/`. */
 export const playbookSchema = schema as unknown as Schema
 
-/** A whole schema with the parts that it refers to. */
+/** A root schema, including the definitions that `$ref` points to. */
 export type Schema = SchemaNode & { readonly $defs: { readonly [name: string]: SchemaNode } }
 
-export function deref(node: SchemaNode | undefined, whole: Schema = playbookSchema): SchemaNode | undefined {
+export function deref(node: SchemaNode | undefined, rootSchema: Schema = playbookSchema): SchemaNode | undefined {
   const name = node?.$ref?.replace('#/$defs/', '')
-  return name === undefined ? node : whole.$defs[name]
+  return name === undefined ? node : rootSchema.$defs[name]
 }
 
 /**
- * The schema that applies at a path of this data; variants are chosen by their `kind`. Undefined where the schema knows
- * nothing. ajv's own `schemaPath` loses its way behind a discriminator, so the schema is walked with the data.
+ * Returns the sub-schema for a path in the data, choosing `oneOf` variants by `kind`. Ajv's `schemaPath` cannot be used
+ * because it is wrong after a discriminator.
  */
-export function schemaAt(path: Path, data: unknown, whole: Schema = playbookSchema): SchemaNode | undefined {
-  let node: SchemaNode | undefined = whole
+export function schemaAt(path: Path, data: unknown, rootSchema: Schema = playbookSchema): SchemaNode | undefined {
+  let node: SchemaNode | undefined = rootSchema
   let value = data
   for (const step of path) {
-    if (typeof step === 'number') node = deref(node?.items, whole)
+    if (typeof step === 'number') node = deref(node?.items, rootSchema)
     else {
-      const more: boolean | SchemaNode | undefined = node?.additionalProperties
-      node = deref(node?.properties?.[step] ?? (typeof more === 'object' ? more : undefined), whole)
+      const additional: boolean | SchemaNode | undefined = node?.additionalProperties
+      node = deref(node?.properties?.[step] ?? (typeof additional === 'object' ? additional : undefined), rootSchema)
     }
     value = childOf(value, step)
     node = variantOf(node, value)
@@ -50,7 +49,7 @@ export function schemaAt(path: Path, data: unknown, whole: Schema = playbookSche
   return node
 }
 
-/** All values that `kind` may have in a section that comes in several kinds. */
+/** Lists the allowed values of `kind` for a section with several variants. */
 export function kindsOf(section: SchemaNode | undefined): readonly string[] {
   return (section?.oneOf ?? []).flatMap(variant => wordsOf(deref(variant)?.properties?.['kind']))
 }
@@ -60,7 +59,7 @@ function variantOf(node: SchemaNode | undefined, value: unknown): SchemaNode | u
   const kind = childOf(value, 'kind')
   return (
     node.oneOf
-      .map(one => deref(one))
+      .map(option => deref(option))
       .find(variant => wordsOf(variant?.properties?.['kind']).includes(String(kind))) ?? node
   )
 }

@@ -11,12 +11,12 @@ import { findInvalidUrls } from './urls.ts'
 import validate, { type SchemaProblem } from './validate.gen.js'
 
 export interface Shape {
-  /** The values, when every part is of the type it should be: the rest of the checks can then go on. */
+  /** The parsed playbook. Present only if it is valid enough for further checks to run. */
   readonly playbook?: Playbook
   readonly problems: readonly Problem[]
 }
 
-/** Keywords that leave every value of the type the code expects. */
+/** Schema keywords whose violation still leaves the value with the expected type. */
 const mild = new Set([
   'additionalProperties',
   'pattern',
@@ -30,23 +30,23 @@ const mild = new Set([
 ])
 const secretPattern = '^(env:'
 
-/** A file with more is not a playbook with mistakes but something else. */
+/** Maximum number of schema problems to report for one file. */
 const problemsMax = 1000
 
-/** What is wrong with the shape of a playbook, in its own words and at its own places. */
+/** Validates a playbook against its JSON schema and converts the errors into readable problems. */
 export function checkShape(root: Placed, source: string): Shape {
   const other = otherFile(root)
   if (other !== undefined) return { problems: [other] }
-  const idle = hasNothingToDo(root.value) ? [withoutEngine] : []
-  const refused = validate(root.value) ? [] : (validate.errors ?? [])
-  const all = [...idle, ...refused, ...findInvalidUrls(root, refused)]
-  const { problems, isTyped } = shapeProblems(all, root, source, playbookKind)
-  return { problems, ...(isTyped && all.every(isHarmless) && { playbook: root.value as Playbook }) }
+  const emptyErrors = hasNothingToDo(root.value) ? [withoutEngine] : []
+  const schemaErrors = validate(root.value) ? [] : (validate.errors ?? [])
+  const errors = [...emptyErrors, ...schemaErrors, ...findInvalidUrls(root, schemaErrors)]
+  const { problems, isTyped } = shapeProblems(errors, root, source, playbookKind)
+  return { problems, ...(isTyped && errors.every(isHarmless) && { playbook: root.value as Playbook }) }
 }
 
 /**
- * True if the rules can run despite this error, so that more problems are reported in one go. Rules rely on the form of every value that they
- * interpret. They only quote the playbook's name, and steps check their values again, since those may come from expressions.
+ * True if the product rules can still run despite this schema error, so that more problems are reported in one pass.
+ * Errors in `name` and `steps` qualify because rules only quote the name and steps are validated again later.
  */
 function isHarmless({ keyword, instancePath }: SchemaProblem): boolean {
   return (
@@ -54,7 +54,7 @@ function isHarmless({ keyword, instancePath }: SchemaProblem): boolean {
   )
 }
 
-/** What begins a file of another kind, which would be wrong in each of its lines. */
+/** Top-level keys that identify a file as something other than a playbook. */
 const otherFiles = [
   { key: 'drill', is: 'a drill', help: '`runbook drill plan FILE` checks and shows it' },
   {
@@ -76,22 +76,22 @@ function otherFile(root: Placed): Problem | undefined {
   }
 }
 
-/** The same for a file of another schema; `name` is what it is called, as in 'the drill'. */
+/** Converts schema validation errors into readable problems, for playbooks and other file types. */
 export function shapeProblems(
   errors: readonly SchemaProblem[],
   root: Placed,
   source: string,
-  of: FileKind,
+  fileKind: FileKind,
 ): { readonly problems: readonly Problem[]; readonly isTyped: boolean } {
   return {
     problems: withoutEchoes(errors)
       .slice(0, problemsMax)
-      .map(error => problemOf(error, root, source, of)),
+      .map(error => problemOf(error, root, source, fileKind)),
     isTyped: errors.every(error => mild.has(error.keyword)),
   }
 }
 
-/** A kind of file: its schema, and the words for it. */
+/** A file type's schema and the name used for it in messages. */
 export interface FileKind {
   readonly schema: Schema
   readonly name: string
@@ -105,7 +105,7 @@ const withoutEngine: SchemaProblem = {
   params: { missingProperty: 'docker' },
 }
 
-/** Only a playbook with steps of its own has something to do where no engine is wanted. ajv tells what UCP and DTR need. */
+/** True if the playbook has neither a product section nor any steps. */
 function hasNothingToDo(value: unknown): boolean {
   return (
     typeof value === 'object' &&
@@ -115,7 +115,10 @@ function hasNothingToDo(value: unknown): boolean {
   )
 }
 
-/** One slip, one message: what ajv says twice, and the missing key of a misspelt one, are left out. */
+/**
+ * Drops redundant Ajv errors, so that one mistake yields one message. For example, a misspelt key is not also reported
+ * as missing.
+ */
 function withoutEchoes(errors: readonly SchemaProblem[]): readonly SchemaProblem[] {
   const unknownBy = new Map<string, string[]>()
   const tagless = new Set<string>()
@@ -143,15 +146,15 @@ function withoutEchoes(errors: readonly SchemaProblem[]): readonly SchemaProblem
   })
 }
 
-function problemOf(error: SchemaProblem, root: Placed, source: string, of: FileKind): Problem {
+function problemOf(error: SchemaProblem, root: Placed, source: string, fileKind: FileKind): Problem {
   const path = pathOf(error.instancePath, root)
-  const schema = schemaAt(path, root.value, of.schema)
-  const what = path.length === 0 ? `the ${of.name}` : `'${shownPath(path)}'`
+  const schema = schemaAt(path, root.value, fileKind.schema)
+  const subject = path.length === 0 ? `the ${fileKind.name}` : `'${shownPath(path)}'`
   const value = nodeAt(root, path)?.value
   const range = placeOf(root, path)
   const written = source.slice(range.start, range.end)
   const example = schema?.examples?.[0]
-  const like =
+  const exampleHint =
     example === undefined
       ? ''
       : `, as in ${typeof example === 'string' ? `'${example}'` : JSON.stringify(example)}`
@@ -160,8 +163,8 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, of: FileK
       const key = String(error.params['additionalProperty'])
       return {
         code: 'RB0122',
-        message: `unknown key '${key}' in ${what}`,
-        help: unknownKeyHelp(key, schema?.properties ?? {}, path, of.schema),
+        message: `unknown key '${key}' in ${subject}`,
+        help: unknownKeyHelp(key, schema?.properties ?? {}, path, fileKind.schema),
         range: keyPlaceOf(root, path, key),
       }
     }
@@ -169,22 +172,22 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, of: FileK
     case 'required': {
       const key = String(error.params['missingProperty'])
       const wanted =
-        schema?.properties?.[key]?.description ?? schemaAt([...path, key], root.value, of.schema)?.description
+        schema?.properties?.[key]?.description ?? schemaAt([...path, key], root.value, fileKind.schema)?.description
       return {
         code: 'RB0123',
-        message: `${what} has no '${key}'`,
+        message: `${subject} has no '${key}'`,
         help: `add '${key}'${wanted === undefined ? '' : `: ${firstSentence(wanted)}`}`,
         range,
       }
     }
     case 'type': {
       if (typeof value === 'number' && schema?.pattern?.startsWith(secretPattern) === true)
-        return writtenOut(what, like, range)
+        return writtenOut(subject, exampleHint, range)
       const wanted = String(error.params['type'])
       return {
         code: 'RB0121',
-        message: `${what} should be ${typeName(wanted)}, and is ${kindOf(value)}`,
-        help: typeHelp(wanted, value, written, like),
+        message: `${subject} should be ${typeName(wanted)}, and is ${kindOf(value)}`,
+        help: typeHelp(wanted, value, written, exampleHint),
         range: wholeLine(range, value),
       }
     }
@@ -195,25 +198,25 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, of: FileK
         ? kindsOf(schema)
         : (error.params['allowedValues'] as readonly unknown[]).map(String)
       const tagPath = isTag ? [...path, 'kind'] : path
-      const seen = String(nodeAt(root, tagPath)?.value)
+      const actual = String(nodeAt(root, tagPath)?.value)
       return {
         code: 'RB0124',
-        message: `'${shownPath(tagPath)}' cannot be '${seen}'`,
-        help: stateInOurWords(seen, choices) ?? suggestion(seen, choices, 'it may be'),
+        message: `'${shownPath(tagPath)}' cannot be '${actual}'`,
+        help: stateInOurWords(actual, choices) ?? suggestion(actual, choices, 'it may be'),
         range: placeOf(root, tagPath),
       }
     }
     case 'const':
       return {
         code: 'RB0130',
-        message: `this is a ${of.name} of format ${String(value)}; this runbook reads format 1`,
-        help: `write '${of.name === 'playbook' ? 'runbook' : of.name}: 1', or take the release of runbook that reads this format`,
+        message: `this is a ${fileKind.name} of format ${String(value)}; this runbook reads format 1`,
+        help: `write '${fileKind.name === 'playbook' ? 'runbook' : fileKind.name}: 1', or take the release of runbook that reads this format`,
         range,
       }
     case 'pattern':
       if (error.propertyName !== undefined) {
         const names = keyNames(path) ?? {
-          of: `an entry of ${what}`,
+          of: `an entry of ${subject}`,
           form: `it must match ${String(error.params['pattern'])}`,
         }
         return {
@@ -223,25 +226,25 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, of: FileK
           range: keyPlaceOf(root, path, error.propertyName),
         }
       }
-      if (String(error.params['pattern']).startsWith(secretPattern)) return writtenOut(what, like, range)
+      if (String(error.params['pattern']).startsWith(secretPattern)) return writtenOut(subject, exampleHint, range)
       return {
         code: 'RB0125',
-        message: `${what} has not the form it should have: '${written.replace(/^(['"])(.*)\1$/, '$2')}'`,
-        help: `${firstSentence(schema?.description ?? '')}${like}`.trim(),
+        message: `${subject} has not the form it should have: '${written.replace(/^(['"])(.*)\1$/, '$2')}'`,
+        help: `${firstSentence(schema?.description ?? '')}${exampleHint}`.trim(),
         range,
       }
     case 'minLength':
       return {
         code: 'RB0125',
-        message: `${what} is too short: ${String(error.params['limit'])} characters at least`,
-        help: `${firstSentence(schema?.description ?? '')}${like}`.trim(),
+        message: `${subject} is too short: ${String(error.params['limit'])} characters at least`,
+        help: `${firstSentence(schema?.description ?? '')}${exampleHint}`.trim(),
         range,
       }
     case 'minimum':
     case 'maximum':
       return {
         code: 'RB0126',
-        message: `${what} is ${String(value)}, which is out of range`,
+        message: `${subject} is ${String(value)}, which is out of range`,
         help: `it must be ${String(error.params['comparison'])} ${String(error.params['limit'])}`,
         range,
       }
@@ -249,7 +252,7 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, of: FileK
       const again = Number(error.params['i'])
       return {
         code: 'RB0127',
-        message: `${what} says the same twice`,
+        message: `${subject} says the same twice`,
         help: 'delete one of the two',
         range: placeOf(root, [...path, again]),
       }
@@ -257,20 +260,20 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, of: FileK
     case 'maxProperties':
       return {
         code: 'RB0127',
-        message: `${what} says ${Object.keys(value ?? {}).join(' and ')} at once`,
+        message: `${subject} says ${Object.keys(value ?? {}).join(' and ')} at once`,
         help: 'make it one of them, and the other an item of its own',
         range,
       }
     default:
-      return { code: 'RB0127', message: `${what} is empty`, help: `name one at least${like}`, range }
+      return { code: 'RB0127', message: `${subject} is empty`, help: `name one at least${exampleHint}`, range }
   }
 }
 
-function writtenOut(what: string, like: string, range: Range): Problem {
+function writtenOut(subject: string, exampleHint: string, range: Range): Problem {
   return {
     code: WRITTEN_OUT,
-    message: `${what} must be a reference, not the secret itself`,
-    help: `write env:NAME or file:PATH${like}; when this was the real secret, change it`,
+    message: `${subject} must be a reference, not the secret itself`,
+    help: `write env:NAME or file:PATH${exampleHint}; when this was the real secret, change it`,
     range,
   }
 }
@@ -279,16 +282,16 @@ function unknownKeyHelp(
   key: string,
   properties: { readonly [key: string]: unknown },
   path: Path,
-  whole: Schema,
+  rootSchema: Schema,
 ): string {
   const ansible = path.length === 0 || path[0] === 'steps' ? inOurWords(key) : undefined
   if (ansible !== undefined) return ansible
   const near = nearest(key, Object.keys(properties))
   if (near !== undefined) return `did you mean '${near}'?`
-  const home = Object.keys(whole.properties ?? {}).find(
-    section => section !== path[0] && Object.hasOwn(schemaAt([section], {}, whole)?.properties ?? {}, key),
+  const owningSection = Object.keys(rootSchema.properties ?? {}).find(
+    section => section !== path[0] && Object.hasOwn(schemaAt([section], {}, rootSchema)?.properties ?? {}, key),
   )
-  if (home !== undefined) return `'${key}' is a key of '${home}'`
+  if (owningSection !== undefined) return `'${key}' is a key of '${owningSection}'`
   return suggestion(key, Object.keys(properties), 'keys here')
 }
 
@@ -302,7 +305,7 @@ function firstSentence(text: string): string {
   return /^.*?[.](?= |$)/.exec(text)?.[0].slice(0, -1) ?? text
 }
 
-/** ajv's JSON pointer as a path; whether a step is an index is told by the data. */
+/** Converts a JSON pointer into a path, using the data to distinguish array indexes from keys. */
 function pathOf(pointer: string, root: Placed): Path {
   let node: Placed | undefined = root
   return pointer
@@ -316,7 +319,7 @@ function pathOf(pointer: string, root: Placed): Path {
     })
 }
 
-/** 'dtr.replicas[1].host' */
+/** Formats a path such as 'dtr.replicas[1].host'. */
 export function shownPath(path: Path): string {
   return path
     .map((step, i) => (typeof step === 'number' ? `[${step}]` : `${i === 0 ? '' : '.'}${step}`))

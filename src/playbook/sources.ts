@@ -9,7 +9,7 @@ import { severityOf } from './pages.ts'
 import type { Path, Placed } from './placed.ts'
 import { parseYaml } from './yaml.ts'
 
-/** A file of YAML or JSON with the places of its values. */
+/** A parsed YAML or JSON file with the source positions of its values. */
 export interface Source {
   readonly file: string
   readonly source: string
@@ -17,9 +17,8 @@ export interface Source {
   readonly root: Placed
 }
 
-/** Reads the files of values and steps beside a playbook, each once, and keeps what is wrong with their text. */
+/** Loads and caches the variable files and step files that a playbook includes, and collects their syntax errors. */
 export class Sources {
-  /** What is wrong with the texts, at places in them. */
   readonly diagnostics: Diagnostic[] = []
   readonly #read: ReadLocal
   readonly #playbook: string
@@ -34,9 +33,9 @@ export class Sources {
   }
 
   /**
-   * @param name relative to the playbook
-   * @param path where the playbook names it: a file that cannot be read is a finding there
-   * @returns undefined when it has nothing to give
+   * Loads a file. Returns undefined if the file is unreadable, invalid or empty.
+   * @param name file path relative to the playbook
+   * @param path playbook key that names the file, where errors are reported
    */
   open(name: string, path: Path, findings: Finding[]): Source | undefined {
     const known = this.#known.get(name)
@@ -48,12 +47,12 @@ export class Sources {
     return source
   }
 
-  /** Notes that what is below this step of the playbook stands in a file of its own. */
+  /** Records that the content below this playbook path comes from a separate file. */
   mount(at: Path, source: Source): void {
     this.#mounts.push({ at, source })
   }
 
-  /** The file in which something stands that a path of the playbook means, and where in it. */
+  /** Maps a playbook path to the included file that defines it and the path within that file. */
   placeOf(path: Path): { readonly path: Path; readonly source: Source } | undefined {
     const [nearest] = this.#mounts
       .filter(
@@ -70,7 +69,7 @@ export class Sources {
     const source = decodeText(content)
     const at = { file: join(dirname(this.#playbook), name), source, lines: linesOf(source) }
     const { root, problems } = parseYaml(source)
-    // A file without values is one with none.
+    // Ignore the "empty file" error (RB0105), since included files may be empty.
     const wrong = problems.filter(({ code }) => code !== 'RB0105')
     for (const problem of wrong)
       this.diagnostics.push(

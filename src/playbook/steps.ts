@@ -1,54 +1,54 @@
 import type { HostName, Json, Risk } from '../plan/step.ts'
 import type { LocalFile } from './topology.ts'
 
-/** A text in which `${{ … }}` may still stand. */
+/** A string that may still contain `${{ … }}` expressions. */
 export type Words = string
 
-/** A value of `vars`, and what a template may be given. */
+/** A scalar or a list of scalars, as passed to a template. */
 export type Plain = string | number | boolean | readonly (string | number | boolean)[]
 
-/** A step of the person's own, as written: hosts resolved and files pinned, `${{ … }}` and `when` not yet evaluated. */
+/** A user-defined step with its hosts and files resolved. Expressions and `when` are not yet evaluated. */
 export interface StepSpec {
   readonly name: string
-  /** A product or a step kind. Neither: after everything. */
+  /** Product or step kind that this step precedes. Without `before` or `after`, the step runs last. */
   readonly before?: string
   readonly after?: string
-  /** In playbook order, each once. */
+  /** Target hosts in playbook order, without duplicates. */
   readonly hosts: readonly HostName[]
-  /** A condition in CEL. */
+  /** Condition in the Common Expression Language (CEL). */
   readonly when?: string
-  /** A list or a map, or the `${{ … }}` that gives one: the step is made for each entry. */
+  /** A list, a map or an expression that yields one. The step is repeated for each entry. */
   readonly forEach?: Json
   readonly risk?: Risk
-  /** Names of steps before this one: it is due when one of them has changed something. */
+  /** Names of earlier steps. This step runs only if one of them changed something. */
   readonly onChange?: readonly string[]
-  /** Of a group: a host leaves this balancer while something is done to it. true: that of the playbook (`loadBalancer`). false: none. */
+  /** Load balancer to drain each host from while the group runs. `true` means the playbook's `loadBalancer`. */
   readonly drain?: DrainSpec | boolean
-  /** Of a group: on so many of its hosts, or this share of them, it may fail before everything stops. */
+  /** Number or percentage of the group's hosts that may fail before the run stops. */
   readonly mayFail?: number | string
-  /** How often it is begun again after it has failed. */
+  /** Number of retries after a failure. */
   readonly retries?: number
-  /** Every action written. All but exactly one is a finding, except in a group, which has none. */
+  /** The step's actions. A valid step has exactly one, and a group has none. */
   readonly actions: readonly ActionSpec[]
-  /** Actions whose keys all come from one `${{ … }}`. They count as actions. */
+  /** Actions given as a single `${{ … }}` expression instead of a map. */
   readonly whole?: readonly WholeAction[]
-  /** A group: what is in it has its hosts, or fewer. */
+  /** Child steps, if this step is a group. Children run on the group's hosts or a subset of them. */
   readonly steps?: readonly StepSpec[]
-  /** Of a group whose steps stand in a file of their own: its values, which are all that they see of `vars`. */
+  /** The step file that this group includes, with its parameters. */
   readonly uses?: {
-    /** Relative to the playbook. */
+    /** File path relative to the playbook. */
     readonly file: string
-    /** With their defaults; null: it is given. */
+    /** Parameters with their defaults. Null marks a required parameter. */
     readonly vars: { readonly [name: string]: Json }
     readonly with: { readonly [name: string]: Json }
   }
-  /** Of a group: so many hosts, or this share of them, go through all of it before the next ones begin. */
+  /** Batch size: the number or percentage of hosts that finish the group before the next hosts start. */
   readonly atOnce?: number | string
 }
 
-/** A backend of HAProxy, or commands that take a host out and put it back. */
+/** Describes how to drain a host: through an HAProxy backend, or with custom commands. */
 export interface DrainSpec {
-  /** Where the balancer is. */
+  /** Hosts that run the load balancer. */
   readonly on: readonly HostName[]
   readonly haproxy?: string
   readonly out?: CommandLine
@@ -80,26 +80,26 @@ export type ActionSpec =
   | WaitForSpec
   | PauseSpec
 
-/** One of the two. */
+/** A command given either as an argument list or as a shell script. */
 export interface CommandLine {
   readonly argv?: readonly Words[]
   readonly shell?: Words
 }
 
-/** A command that only reads, and what its output is. */
+/** A read-only command whose output is available to expressions. */
 export interface FactSpec extends CommandLine {
-  /** Asked for all hosts. Absent: each host is asked for itself. */
+  /** Host that runs the command on behalf of all hosts. By default each host runs it. */
   readonly host?: HostName
-  /** In place of the output, if the command fails. */
+  /** Fallback value used if the command fails. */
   readonly default?: Json
   readonly format: 'text' | 'lines' | 'json'
-  /** It is read just before use, and stands in no plan. */
+  /** True if the output is secret. A secret is read just before use and never stored in a plan. */
   readonly secret?: true
-  /** A step, a group or a product: before that is done there is no answer. */
+  /** Step, group or product that must finish before the command can run. */
   readonly after?: string
 }
 
-/** A command that only looks, and what it prints when all is well. Without `output` its exit code 0 is enough. */
+/** A read-only check and its expected output. Without `output`, exit code 0 means success. */
 export interface LookSpec extends CommandLine {
   readonly output?: Words
 }
@@ -113,14 +113,14 @@ export interface CommandSpec extends CommandLine {
   readonly unless?: CommandLine
   readonly undo?: CommandLine
   readonly timeoutSeconds: number
-  /** Who runs all of its commands. Absent: who is logged in, or root. */
+  /** User to run the commands as. Defaults to the login user, or root with sudo. */
   readonly user?: Words
-  /** Codes that count as success. Absent: 0 alone. */
+  /** Exit codes that count as success. Defaults to 0 only. */
   readonly exits?: readonly number[]
 }
 
 interface Tested {
-  /** A command that finds nothing wrong with the new text, at `${{ file }}`. */
+  /** Command that validates the new content, available at `${{ file }}`. */
   readonly validate?: CommandLine
 }
 
@@ -134,22 +134,22 @@ interface Place {
 export interface FileSpec extends Place, Tested {
   readonly kind: 'file'
   readonly state: 'file' | 'directory' | 'link' | 'absent'
-  /** Of a link: where it leads. */
+  /** Target of the symbolic link. */
   readonly target?: Words
   readonly content?: Words
   readonly source?: LocalFile
-  /** Of an archive: a file or folder in it; '.' is all of it. */
+  /** File or folder to extract from the archive. '.' extracts everything. */
   readonly extract?: Words
-  /** Of a folder: all that may be in it. The rest goes. */
+  /** Entries to keep in the folder. All others are deleted. */
   readonly keep?: readonly string[]
-  /** A source whose name differs by host, and the files that it may come to. */
+  /** A source name containing expressions, and the local files it could refer to. */
   readonly sourceOf?: { readonly name: Words; readonly files: readonly LocalFile[] }
 }
 
 export interface TemplateSpec extends Place, Tested {
   readonly kind: 'template'
   readonly source: LocalFile
-  /** What the file says. Empty when it could not be read. */
+  /** Template text. Empty if the file could not be read. */
   readonly text: string
   readonly variables: { readonly [name: string]: Plain }
 }
@@ -157,15 +157,15 @@ export interface TemplateSpec extends Place, Tested {
 export interface LineSpec extends Tested {
   readonly kind: 'line'
   readonly path: Words
-  /** One line or several. */
+  /** One or more lines of text. */
   readonly line: Words
-  /** A pattern: the line takes the place of those that it finds. */
+  /** Pattern for existing lines that the new line replaces. */
   readonly match?: Words
   readonly section?: Words
-  /** A pattern: a new line comes after the last that it finds. */
+  /** Pattern for positioning: a new line is inserted after the last match. */
   readonly insertAfter?: Words
   readonly state: 'present' | 'absent'
-  /** Whether to make the file when it is missing. */
+  /** Whether to create the file if it is missing. */
   readonly create: boolean
 }
 
@@ -173,11 +173,11 @@ export interface DownloadSpec extends Place {
   readonly kind: 'download'
   readonly url: Words
   readonly sha256?: Words
-  /** A file or folder of the archive that is at the address; '.' is all of it. */
+  /** File or folder to extract from the downloaded archive. '.' extracts everything. */
   readonly extract?: Words
 }
 
-/** Of each: now and at boot. */
+/** System settings that are applied immediately and persist across reboots. */
 export interface SystemSpec {
   readonly kind: 'system'
   readonly hostname?: Words
@@ -188,7 +188,7 @@ export interface SystemSpec {
 
 export interface CronSpec {
   readonly kind: 'cron'
-  /** Of its file. */
+  /** Name of the cron file. */
   readonly name: Words
   readonly state: 'present' | 'absent'
   readonly schedule?: Words
@@ -200,7 +200,7 @@ export interface GitSpec {
   readonly kind: 'git'
   readonly url: Words
   readonly path: Words
-  /** A commit, or a tag. Absent: a branch is followed. */
+  /** Commit or tag to check out. If absent, the checkout follows a branch. */
   readonly version?: Words
   readonly branch?: Words
   readonly owner?: Words
@@ -211,7 +211,7 @@ export interface PackageSourceSpec {
   readonly name: Words
   readonly state: 'present' | 'absent'
   readonly url?: Words
-  /** For apt. */
+  /** Distribution suites, used by apt only. */
   readonly suites?: readonly Words[]
   readonly components?: readonly Words[]
   readonly key?: LocalFile
@@ -219,21 +219,21 @@ export interface PackageSourceSpec {
 
 export interface PackageSpec {
   readonly kind: 'package'
-  /** 'chrony', or 'chrony=4.3-2' for one version. */
+  /** Package names such as 'chrony', or 'chrony=4.3-2' to pin a version. */
   readonly names: readonly Words[]
   readonly state: 'present' | 'latest' | 'absent'
-  /** What goes when these come. */
+  /** Packages to remove when the new ones are installed. */
   readonly replaces?: readonly Words[]
-  /** Instead of names: all packages that have a newer version, or those with a security fix. */
+  /** Upgrades all packages, or only those with security fixes. Used instead of `names`. */
   readonly upgrade?: 'all' | 'security'
 }
 
 export interface ServiceSpec {
   readonly kind: 'service'
   readonly name: Words
-  /** 'restarted' and 'reloaded' also mean that it runs. */
+  /** Desired state. 'restarted' and 'reloaded' imply that the service is running. */
   readonly state: 'running' | 'stopped' | 'restarted' | 'reloaded'
-  /** Whether it starts with the machine. */
+  /** Whether the service starts at boot. */
   readonly enabled: boolean
 }
 
@@ -242,17 +242,17 @@ export interface UserSpec {
   readonly name: Words
   readonly state: 'present' | 'absent'
   readonly uid?: number | Words
-  /** Groups it is in besides its own. Others it is in stay. */
+  /** Supplementary groups to add. Existing memberships are kept. */
   readonly groups?: readonly Words[]
   readonly shell?: Words
   readonly home?: Words
   readonly system: boolean
-  /** Its own group. */
+  /** Primary group. */
   readonly group?: Words
   readonly comment?: Words
-  /** Lines as in authorized_keys. Others stay. */
+  /** Lines to add to authorized_keys. Existing lines are kept. */
   readonly authorizedKeys?: readonly Words[]
-  /** The hash, as a secret or a reference to one. */
+  /** Password hash, given as a secret or a secret reference. */
   readonly password?: Words
 }
 
@@ -281,15 +281,15 @@ export interface SysctlSpec {
 
 export interface RebootSpec {
   readonly kind: 'reboot'
-  /** How long it may take until the host is up again. */
+  /** Maximum time to wait for the host to come back. */
   readonly withinSeconds: number
 }
 
-/** One of port, http and command. */
+/** Waits for a port, an HTTP response or a command. Exactly one of the three is set. */
 export interface WaitForSpec {
   readonly kind: 'waitFor'
   readonly port?: number | Words
-  /** Of the port. Absent: the host itself. */
+  /** Address to probe the port on. Defaults to the host itself. */
   readonly address?: Words
   readonly http?: { readonly url: Words; readonly status: number; readonly insecure: boolean }
   readonly command?: LookSpec
@@ -299,6 +299,6 @@ export interface WaitForSpec {
 export interface PauseSpec {
   readonly kind: 'pause'
   readonly message: Words
-  /** Ask in every run; else the answer is remembered on the first host until the message changes. */
+  /** True to prompt in every run. Otherwise the answer is stored on the first host until the message changes. */
   readonly always: boolean
 }

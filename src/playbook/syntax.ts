@@ -3,11 +3,11 @@ import { type Lines, positionOf } from './lines.ts'
 import type { Range } from './placed.ts'
 import type { Problem } from './problem.ts'
 
-/** A playbook needs five levels. */
+/** Maximum YAML nesting depth. A typical playbook needs five levels. */
 export const depthMax = 64
 const shownMax = 100
 
-/** What the parser refused. Empty: the text is one well-formed document. */
+/** Converts YAML parser errors into problems. Returns an empty list for a single well-formed document. */
 export function syntaxProblems(document: Document, text: string, lines: Lines): readonly Problem[] {
   const { errors } = document
   const [first] = errors
@@ -28,7 +28,7 @@ export function syntaxProblems(document: Document, text: string, lines: Lines): 
   if (deep !== undefined || errors.some(error => error.code === 'RESOURCE_EXHAUSTION')) {
     return [tooDeep(deep ?? rangeOf(first))]
   }
-  // One slip often makes the parser stumble over all that follows: only the first of a line is of use.
+  // One mistake often causes follow-up errors, so report only the first error of each line.
   const openings = errors.some(isUnclosed) ? openingsIn(document, text) : []
   const seen = new Set<number>()
   return errors.slice(0, shownMax).flatMap(error => {
@@ -65,7 +65,7 @@ export function notAWord(range: Range): Problem {
   }
 }
 
-/** Within YAML's own brackets, that of `${…}` is taken for one of them. */
+/** Finds an unquoted `${…}` inside a YAML flow collection, where the parser mistakes its brace for a map. */
 function bareExpression(text: string, { start }: Range): string | undefined {
   const from = text.lastIndexOf('\n', start - 1) + 1
   const before = /[^\s,[{]*\$$/.exec(text.slice(from, start))?.[0]
@@ -73,23 +73,23 @@ function bareExpression(text: string, { start }: Range): string | undefined {
   return before === undefined || after === undefined ? undefined : before + after
 }
 
-/** `{{ … }}` of other tools, which YAML takes for a map that is the key of another. */
+/** Reports an unquoted Ansible-style `{{ … }}`, which YAML parses as a map used as a key. */
 function bareBraces(text: string, range: Range): Problem | undefined {
   const start = range.start - 1
   const before = text.slice(Math.max(text.lastIndexOf('\n', start) + 1, start - 100), start)
   const isInBrackets = /[[{,]\s*(?:[\w.-]+: +)?$/.test(before)
   const form = isInBrackets ? /^(?:\{\{[^{}\n]*\}\}[^\s,[\]{}]*)+/ : /^\{\{[^{}\n]*\}\}.*?(?=,?\s*$|\s#)/m
-  const [words] = form.exec(text.slice(start, start + 500)) ?? []
-  if (words === undefined) return undefined
-  const ours = words
+  const [written] = form.exec(text.slice(start, start + 500)) ?? []
+  if (written === undefined) return undefined
+  const corrected = written
     .replaceAll(/(?<!\$)\{\{/g, '${{')
     .replaceAll(/\{\{ *(?!item\b)(\w+) *\}\}/g, '{{ vars.$1 }}')
-  const quote = ours.includes('"') ? "'" : '"'
+  const quote = corrected.includes('"') ? "'" : '"'
   return {
     code: 'RB0106',
-    message: `not YAML: '${words}' needs quotes`,
-    help: `write ${quote}${ours}${quote}`,
-    range: { start, end: start + words.length },
+    message: `not YAML: '${written}' needs quotes`,
+    help: `write ${quote}${corrected}${quote}`,
+    range: { start, end: start + written.length },
   }
 }
 
@@ -116,38 +116,38 @@ function isUnclosed(error: YAMLError): boolean {
   return error.code === 'MISSING_CHAR' || /end with a [\]}]/.test(error.message)
 }
 
-/** What is never closed is noticed where the text ends, and was written where it was opened: the last such opening. */
+/** Returns the range to highlight. For an unclosed quote or bracket, points at the opening character. */
 function whereItBegan(error: YAMLError, openings: readonly number[], text: string): Range {
   const range = rangeOf(error)
   if (!isUnclosed(error)) return range
   const bracket = /end with a ([\]}])/.exec(error.message)?.[1]
   const wanted = bracket === undefined ? '"\'' : bracket === ']' ? '[' : '{'
-  const start = openings.findLast(at => at < range.end && wanted.includes(text.charAt(at)))
+  const start = openings.findLast(offset => offset < range.end && wanted.includes(text.charAt(offset)))
   return start === undefined ? range : { start, end: start + 1 }
 }
 
-/** Where quotes and brackets are opened, in order. Quotes and brackets inside texts are not among them. */
+/** Returns the sorted offsets of opening quotes and brackets, ignoring those inside strings. */
 function openingsIn(document: Document, text: string): readonly number[] {
   const found: number[] = []
   visit(document, {
     Node: (_, node) => {
-      const at = isAlias(node) ? undefined : node.range?.[0]
-      if (at !== undefined && '"\'[{'.includes(text.charAt(at) || ' ')) found.push(at)
+      const offset = isAlias(node) ? undefined : node.range?.[0]
+      if (offset !== undefined && '"\'[{'.includes(text.charAt(offset) || ' ')) found.push(offset)
     },
   })
   return found.sort((a, b) => a - b)
 }
 
-/** The first thing that lies deeper than a playbook may. Not by recursion: the text decides how deep. */
+/** Finds a node nested beyond the depth limit. Iterates instead of recursing, to avoid a stack overflow. */
 function tooDeepIn(document: Document): Range | undefined {
-  const open: { node: unknown; depth: number }[] = [{ node: document.contents, depth: 0 }]
-  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+  const stack: { node: unknown; depth: number }[] = [{ node: document.contents, depth: 0 }]
+  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     const { node, depth } = next
-    if (isPair(node)) open.push({ node: node.value, depth })
+    if (isPair(node)) stack.push({ node: node.value, depth })
     else if (isCollection(node)) {
       const start = node.range?.[0] ?? 0
       if (depth > depthMax) return { start, end: start + 1 }
-      for (const item of node.items) open.push({ node: item, depth: depth + 1 })
+      for (const item of node.items) stack.push({ node: item, depth: depth + 1 })
     }
   }
   return undefined

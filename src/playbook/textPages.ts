@@ -1,6 +1,6 @@
 import type { RulePage } from '../plan/finding.ts'
 
-/** The pages of RB01xx: text and shape. */
+/** Pages for `runbook explain` about YAML syntax and schema errors (RB01xx). */
 export const textPages: readonly RulePage[] = [
   {
     code: 'RB0101',
@@ -82,7 +82,7 @@ export const textPages: readonly RulePage[] = [
   {
     code: 'RB0112',
     severity: 'error',
-    title: 'YAML aliases expand to too much',
+    title: 'YAML aliases expand to too many values',
     why: 'A few lines of nested aliases can expand to billions of values.',
     fix: 'Write out the values, or share smaller parts.',
   },
@@ -132,7 +132,7 @@ export const textPages: readonly RulePage[] = [
     code: 'RB0119',
     severity: 'error',
     title: 'A text holds a NUL character',
-    why: 'Commands, their environment, paths and names end at a NUL, so the host would get something else than is written.',
+    why: 'Commands, environment variables, paths and names end at a NUL character, so the host would receive a truncated value.',
     fix: 'Delete it (`\\0` or `\\x00` in double quotes). For a file with such bytes, use `file.source`.',
   },
   {
@@ -140,7 +140,7 @@ export const textPages: readonly RulePage[] = [
     severity: 'error',
     title: 'A value has the wrong type',
     why: 'YAML often turns a text into a number: `version: 19.03` is the number 19.03, and `2.10` becomes 2.1.',
-    fix: 'Do what the message says. Quotes turn any value into a text.',
+    fix: 'Change the value to the type that the error message names. Put it in quotes to make it a string.',
   },
   {
     code: 'RB0122',
@@ -161,7 +161,7 @@ export const textPages: readonly RulePage[] = [
     severity: 'error',
     title: 'Not one of the allowed values',
     why: 'This key accepts only a few values.',
-    fix: 'Use one of those in the message.',
+    fix: 'Use one of the values that the error message lists.',
   },
   {
     code: 'RB0125',
@@ -181,7 +181,7 @@ export const textPages: readonly RulePage[] = [
     code: 'RB0127',
     severity: 'error',
     title: 'A list is empty or has duplicates',
-    why: 'An empty list of hosts would put a product on no host.',
+    why: 'With an empty list of hosts, the product would not be installed anywhere.',
     fix: 'Name at least one entry, and each only once.',
   },
   {

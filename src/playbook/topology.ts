@@ -1,11 +1,11 @@
 import type { Host, HostName, Json, StoreAddress } from '../plan/step.ts'
 import type { FactSpec, StepSpec } from './steps.ts'
 
-/** The playbook as meant: defaults filled in, references checked, roles resolved. Nothing downstream sees a missing field. */
+/** The resolved playbook: defaults applied, references checked and roles expanded. */
 export interface Topology {
   readonly name: string
   readonly hosts: { readonly [name: HostName]: Host }
-  /** Every role with its hosts in playbook order: manager, worker, dtr, loadBalancer, and the playbook's own. */
+  /** Hosts of each built-in or custom role. */
   readonly roles: { readonly [role: string]: readonly HostName[] }
   readonly ssh: SshSpec
   readonly docker: DockerSpec
@@ -17,93 +17,93 @@ export interface Topology {
   readonly loadBalancer?: LoadBalancerSpec
   readonly backup?: BackupSpec
   readonly bundle?: BundleSpec
-  /** What the playbook says shall no longer be there. */
+  /** Replicas and nodes that the playbook wants removed. */
   readonly absent?: AbsentSpec
-  /** The playbook itself, for the backups that an upgrade makes. Set where it is read from a file and has `backup:`. */
+  /** The playbook file itself, for inclusion in pre-upgrade backups. Set only if the playbook has a `backup` section. */
   readonly playbook?: LocalFile
-  /** Set by `--prune`, never by a playbook: members that left the playbook are taken out. Without it they are only named. */
+  /** Set by `--prune`: removes members that are no longer in the playbook instead of only reporting them. */
   readonly prune?: true
-  /** Set where `status` may write nothing at all, never by a playbook: it then tries a pull, and no push. */
+  /** Set when `status` must not write anything. The registry is then tested with a pull but no push. */
   readonly withoutPush?: true
-  /** Set by `--may-fail`: on so many hosts own steps may fail before everything stops. */
+  /** Set by `--may-fail`: number of hosts on which user-defined steps may fail before the run stops. */
   readonly mayFail?: number
-  /** Set by `--only`: what is chosen of it. */
+  /** Hosts and steps selected with `--only`. */
   readonly only?: Choice
-  /** Findings the playbook knows of and wants, each with its reason. In playbook order. */
+  /** Findings that the playbook explicitly accepts, each with a reason. */
   readonly accepts?: readonly Acceptance[]
-  /** When support of lines ends, where the playbook knows better. */
+  /** End-of-support dates that override the built-in ones. */
   readonly support?: readonly OwnSupport[]
-  /** The person's own steps, in playbook order. */
+  /** User-defined steps in playbook order. */
   readonly steps?: readonly StepSpec[]
-  /** Values of the playbook's own, for conditions, `${{ … }}` and templates. In their texts `${{ … }}` may stand. */
+  /** Variables for conditions, expressions and templates. Strings may contain `${{ … }}` expressions. */
   readonly vars?: { readonly [name: string]: Json }
-  /** Those that a host has besides, or in place of them. */
+  /** Per-host variables, which extend or override `vars`. */
   readonly hostVars?: { readonly [host: HostName]: { readonly [name: string]: Json } }
-  /** Commands that only read, by the name under which expressions see their output. */
+  /** Read-only commands, keyed by the name under which expressions access their output. */
   readonly facts?: { readonly [name: string]: FactSpec }
 }
 
-/** Hosts and own steps that somebody chose. */
+/** Hosts and user-defined steps selected with `--only`. */
 export interface Choice {
-  /** As it was said, sorted. */
+  /** The `--only` arguments as typed, sorted. */
   readonly chosen: readonly string[]
   readonly hosts: readonly HostName[]
-  /** Names of steps and groups. Absent: all steps, those of products too. */
+  /** Names of the selected steps and groups. If absent, all steps run, including built-in ones. */
   readonly steps?: readonly string[]
 }
 
-/** What hosts get from beside the playbook, since they reach no registry and no package source. */
+/** An offline bundle: images and packages for hosts that cannot reach a registry or package repository. */
 export interface BundleSpec {
-  /** As written in the playbook. */
+  /** Folder path as written in the playbook. */
   readonly folder: string
-  /** Where files are that the folder lacks. */
+  /** Remote store for files that are missing from the folder. */
   readonly store?: StoreAddress
-  /** Why its list cannot be used. It has nothing then. */
+  /** Reason why the manifest cannot be used. If set, `archives` and `packages` are empty. */
   readonly unusable?: string
   readonly archives: readonly BundledArchive[]
   readonly packages: readonly BundledPackage[]
 }
 
-/** A file of a bundle, as its list has it. */
+/** A file listed in the bundle manifest. */
 export interface BundledFile {
-  /** Relative to the playbook. */
+  /** File path relative to the playbook. */
   readonly file: string
   readonly sha256: string
   readonly bytes: number
-  /** What is seen to be wrong with it without reading it: 'is not there'. Its digest is checked before it is sent. */
+  /** Problem found without reading the file, such as 'is not there'. The hash is verified later, before upload. */
   readonly wrong?: string
 }
 
-/** All images of one version of a product, as `docker save` writes them. */
+/** An archive in `docker save` format with all images of one product version. */
 export interface BundledArchive extends BundledFile {
   readonly product: 'ucp' | 'dtr'
   readonly version: string
-  /** The bootstrapper, by its name in the archive. */
+  /** Name of the bootstrapper image in the archive. */
   readonly image: string
-  /** Without compression: so much room they take once they are loaded. */
+  /** Uncompressed size, which is the disk space that the loaded images need. */
   readonly unpackedBytes: number
 }
 
 export interface BundledPackage extends BundledFile {
-  /** The version of the engine that it is for, as the playbook writes it. */
+  /** Docker Engine version that the package installs, as written in the playbook. */
   readonly engine: string
 }
 
-/** Where backups go and what belongs in them. */
+/** Destination and contents of backups. */
 export interface BackupSpec {
   readonly store: StoreAddress
   readonly maxAgeSeconds: number
-  /** How many complete sets stay. Absent: all. */
+  /** Number of complete backup sets to keep. By default all are kept. */
   readonly keep?: number
-  /** Absent: a manager that is not the leader. */
+  /** Manager to take the swarm backup from. Defaults to a manager that is not the leader. */
   readonly swarmHost?: HostName
-  /** Absent: the first replica of the playbook. */
+  /** Host of the DTR replica to back up. Defaults to the first replica in the playbook. */
   readonly replicaHost?: HostName
-  /** UCP encrypts its own archive with it. */
+  /** Passphrase that UCP uses to encrypt its backup archive. */
   readonly passphrase?: { readonly secret: string }
-  /** Folder of the hosts where archives lie until they are kept. */
+  /** Folder on the hosts that holds archives until they are moved to the backup store. */
   readonly spool: string
-  /** Absent: nobody said, so a set of a registry is not complete. */
+  /** How image data is backed up. If absent, a registry's backup set counts as incomplete. */
   readonly images?:
     | { readonly kind: 'copy' }
     | {
@@ -127,69 +127,72 @@ export interface Acceptance {
   readonly reason: string
 }
 
-/** Products whose versions have a published end of support, as their sections are called. */
+/** Products with published end-of-support dates, named by their playbook section. */
 export type Supported = 'docker' | 'ucp' | 'dtr'
 
 export interface OwnSupport {
   readonly product: Supported
-  /** '2.9', or '25' for all of 25.x. */
+  /** Release line, such as '2.9', or '25' for all of 25.x. */
   readonly line: string
-  /** 'YYYY-MM-DD'. */
+  /** End of support as 'YYYY-MM-DD'. */
   readonly ends: string
 }
 
-/** What is common to all connections; what differs by host stands in `Host`. Absent: as OpenSSH's configuration on this machine has it. */
+/** SSH settings shared by all hosts. Absent values come from the local OpenSSH configuration. */
 export interface SshSpec {
-  /** What makes the connections: runbook itself, or this machine's `ssh`. */
+  /** SSH client to use: the built-in ssh2 library or the local `ssh` program. */
   readonly transport?: 'ssh2' | 'openssh'
-  /** Files in OpenSSH's known_hosts form, tried in order. */
+  /** Files in OpenSSH's known_hosts format, searched in order. */
   readonly knownHostsFiles?: readonly string[]
   readonly hostKeys?: 'strict' | 'accept-new'
   readonly connectTimeoutSeconds: number
-  /** Of private keys that are encrypted. */
+  /** Passphrase for encrypted private keys. */
   readonly passphrase?: { readonly secret: string }
-  /** Keys that hosts showed when the plan was made, 'ssh-ed25519 SHA256:…': they must show them still. Never from a playbook. */
+  /** Host key fingerprints recorded at plan time, such as 'ssh-ed25519 SHA256:…'. Hosts must still present these keys. */
   readonly pins?: { readonly [host: HostName]: string }
-  /** What the playbook does not say of a host, so that its value there is only our default. */
+  /** Settings that the playbook leaves unset for each host, so that `Host` only holds a default for them. */
   readonly open?: { readonly [host: HostName]: readonly ('user' | 'port')[] }
 }
 
-/** A file beside the playbook, read and pinned when the playbook is read. */
+/** A local file that the playbook refers to, hashed when the playbook is loaded. */
 export interface LocalFile {
-  /** As written in the playbook, relative to it. */
+  /** Path as written in the playbook, relative to the playbook file. */
   readonly file: string
   readonly sha256: string
-  /** Present where it goes to hosts as a stream: it is large, or no text. */
+  /** File size. Set only for large or binary files, which are streamed to the hosts. */
   readonly bytes?: number
-  /** Of a licence the part that is signed and no secret: it says when it ends. */
+  /** The signed, non-secret part of a licence file, which contains the expiry date. */
   readonly signed?: string
 }
 
 export interface DockerSpec {
-  /** Engine version as `docker version` prints it, compared by prefix of whole components. '' where none is wanted: no hosts. */
+  /** Docker Engine version, matched as a prefix of whole components. Empty if the playbook needs no Docker. */
   readonly version: string
-  /** Every host that must have the engine, in playbook order. */
+  /** Hosts that must have Docker Engine installed. */
   readonly hosts: readonly HostName[]
-  /** Where the engine is installed from when it is missing. Absent: it must be there already. */
+  /** Packages for installing Docker Engine. If absent, Docker must already be installed. */
   readonly install?: {
     readonly manager: 'apt' | 'yum'
-    /** Packages with their versions, as the package manager writes them: 'docker-ee=5:19.03.15'. */
+    /** Packages with versions in the package manager's syntax, such as 'docker-ee=5:19.03.15'. */
     readonly packages: readonly string[]
     /** A line for /etc/apt/sources.list.d/runbook-docker.list, or the text of a yum repo file. */
     readonly source?: string
     readonly key?: LocalFile
   }
-  /** Engines on the way to `version`, oldest first, for upgrades during which no single one fits every UCP. */
+  /** Intermediate engine versions, oldest first, for upgrades in which no single engine supports every UCP version. */
   readonly through?: readonly EngineStop[]
 }
 
-/** An engine that is only passed. Its packages come from where those of the playbook's own version do. */
+/** An intermediate engine version in an upgrade. Its packages come from the same repository as the final version. */
 export interface EngineStop {
   readonly version: string
   readonly packages: readonly string[]
 }
 
-/** PEM files; the key is a secret reference and never leaves the controller but by environment or stdin. */
+/**
+ * TLS certificate files in PEM format. The private key is a secret and reaches hosts only through the environment or
+ * stdin.
+ */
 export interface CertificateSpec {
   readonly ca: LocalFile
   readonly cert: LocalFile
@@ -198,60 +201,60 @@ export interface CertificateSpec {
 
 export interface UcpSpec {
   readonly version: string
-  /** 'docker' or 'mirantis' or a private prefix: the part before '/ucp:VERSION'. */
+  /** Image repository, the part before '/ucp:VERSION': 'docker', 'mirantis' or a private prefix. */
   readonly repository: string
-  /** Full bootstrapper image, 'docker/ucp:3.2.6'. */
+  /** Full name of the bootstrapper image, such as 'docker/ucp:3.2.6'. */
   readonly image: string
-  /** The first one is where UCP is installed. */
+  /** Manager hosts. UCP is installed on the first one. */
   readonly managers: readonly HostName[]
-  /** Application workers and replica hosts alike: all that join as workers. */
+  /** All hosts that join as workers, including the hosts of DTR replicas. */
   readonly workers: readonly HostName[]
-  /** Nodes that stay though the playbook has no host for them, by hostname. */
+  /** Hostnames of nodes to keep in the cluster even though the playbook does not list them. */
   readonly keepNodes?: readonly string[]
   readonly adminUsername: string
   readonly adminPassword: { readonly secret: string }
-  /** Opens a swarm of which every manager is locked. */
+  /** Key for unlocking the swarm when all managers are locked. */
   readonly unlockKey?: { readonly secret: string }
-  /** Names for the server certificate: the balancer's and every manager's, without doubles. */
+  /** Subject alternative names for the server certificate, covering the load balancer and every manager. */
   readonly sans: readonly string[]
   readonly controllerPort: number
   readonly upgrade?: {
-    /** Size of the waves that workers come in after the managers. Absent: the bootstrapper takes them all. */
+    /** Number of workers to upgrade per batch. If absent, the bootstrapper upgrades all workers itself. */
     readonly workersAtOnce?: number
-    /** UCP is told to believe in a backup that it did not make. */
+    /** Skips UCP's own check that a recent backup exists before the upgrade. */
     readonly forceRecentBackup?: boolean
   }
   readonly podCidr: string
-  /** Keys of UCP's own configuration by section, with the values they shall have. */
+  /** Desired values for UCP's configuration file, by section and key. */
   readonly config?: { readonly [section: string]: { readonly [key: string]: boolean | number | string } }
   readonly license?: LocalFile
   readonly certificates?: CertificateSpec
   readonly extraFlags: readonly string[]
 }
 
-/** A swarm of plain engines. What is absent is up to the engine. */
+/** A Docker swarm without UCP. Absent settings use Docker's defaults. */
 export interface SwarmSpec {
-  /** The first one starts the swarm. */
+  /** Manager hosts. The first one initializes the swarm. */
   readonly managers: readonly HostName[]
   readonly workers: readonly HostName[]
-  /** Nodes that stay though the playbook has no host for them, by hostname. */
+  /** Hostnames of nodes to keep in the cluster even though the playbook does not list them. */
   readonly keepNodes?: readonly string[]
-  /** Opens a swarm of which every manager is locked. */
+  /** Key for unlocking the swarm when all managers are locked. */
   readonly unlockKey?: { readonly secret: string }
-  /** Interface of every node by which the others reach it. Absent: the address of its host. */
+  /** Network interface that each node advertises to the others. Defaults to the host's address. */
   readonly advertiseAddr?: string
-  /** Interface of every node for what containers send to each other. */
+  /** Network interface for traffic between containers. */
   readonly dataPathAddr?: string
   readonly dataPathPort?: number
-  /** Ranges for overlay networks, and the mask of each of these. */
+  /** Address ranges from which overlay networks are allocated. */
   readonly defaultAddrPool?: readonly string[]
   readonly defaultAddrPoolMaskLength?: number
-  /** Managers lock themselves when their engine restarts. Absent: as it is. */
+  /** Whether managers lock when Docker restarts. If absent, the current setting is kept. */
   readonly autolock?: boolean
   readonly nodes?: { readonly [host: HostName]: NodeSpec }
 }
 
-/** What one node of a swarm shall have. */
+/** Desired labels and availability of a swarm node. */
 export interface NodeSpec {
   readonly labels?: { readonly [name: string]: string }
   readonly availability?: 'active' | 'pause' | 'drain'
@@ -259,7 +262,7 @@ export interface NodeSpec {
 
 export interface ReplicaSpec {
   readonly host: HostName
-  /** 12 hex digits: the playbook's, or derived from playbook and host name, so it is known before anything runs. */
+  /** Replica id of 12 hex digits, either set in the playbook or derived from the playbook and host names. */
   readonly id: string
   readonly httpPort: number
   readonly httpsPort: number
@@ -269,56 +272,56 @@ export interface DtrSpec {
   readonly version: string
   readonly repository: string
   readonly image: string
-  /** The first one is installed, the others join. */
+  /** DTR replicas. DTR is installed on the first one and the others join it. */
   readonly replicas: readonly ReplicaSpec[]
-  /** https://host[:port] that clients use. */
+  /** URL that clients use, in the form https://host[:port]. */
   readonly externalUrl: string
   readonly certificates?: CertificateSpec
   readonly extraFlags: readonly string[]
 }
 
-/** The open registry. Its members are all alike: none of them knows of the others. */
+/** The open-source Docker registry, run as identical, independent instances. */
 export interface RegistrySpec {
   readonly hosts: readonly HostName[]
-  /** Compared by whole components: '2.8' is any 2.8.x. */
+  /** Version prefix: '2.8' matches any 2.8.x. */
   readonly version: string
-  /** What members sign the state of an upload with, so that another one can go on with it. */
+  /** Shared secret that signs upload state, so that any instance can continue an upload. */
   readonly secret: { readonly secret: string }
   readonly port: number
-  /** http(s)://host[:port] that clients use. */
+  /** URL that clients use, in the form http(s)://host[:port]. */
   readonly externalUrl: string
-  /** The playbook states `externalUrl`. Absent: the URL is derived from the balancer or the first host. */
+  /** True if the playbook sets `externalUrl`. Otherwise the URL is derived from the balancer or the first host. */
   readonly isUrlStated?: true
-  /** Absent: it speaks plain HTTP. */
+  /** TLS certificates. If absent, the registry serves plain HTTP. */
   readonly certificates?: CertificateSpec
-  /** Passwords by name. Absent, and no token server: anybody may pull and push. */
+  /** Passwords by user name. Without users or a token server, anyone can pull and push. */
   readonly users?: { readonly [name: string]: { readonly secret: string } }
   readonly tokenServer?: TokenServerSpec
-  /** What it runs as, on every host: a shared folder knows users by their numbers. */
+  /** User id of the registry process. Must be the same on all hosts, because shared storage uses numeric owners. */
   readonly uid: number
-  /** It runs in a container of this image. Absent: as Debian's package has it. */
+  /** Container image to run. If absent, the registry is installed from the Debian package. */
   readonly image?: string
-  /** Clients fetch layers from the object store. Absent: only from Amazon S3. */
+  /** Whether clients download layers directly from the object store. By default only Amazon S3 does this. */
   readonly redirect?: boolean
-  /** URL prefixes of layers that images may keep elsewhere. Absent: Microsoft's. */
+  /** Allowed URL prefixes for layers hosted outside the registry. Defaults to Microsoft's URLs. */
   readonly foreignLayers?: readonly string[]
-  /** It gives another registry's images, and takes no pushes. */
+  /** Upstream registry to mirror as a pull-through cache. A mirror rejects pushes. */
   readonly mirrorOf?: {
     readonly url: string
-    /** repository[:tag], fetched through each member after a restart. */
+    /** Image (repository[:tag]) that is pulled through each instance to test it after a restart. */
     readonly testImage?: string
     readonly login?: { readonly username: string; readonly password: { readonly secret: string } }
   }
 }
 
-/** Who says what clients of the open registry may do. */
+/** The token server that authorizes clients of the open-source registry. */
 export interface TokenServerSpec {
   readonly realm: string
   readonly service: string
   readonly issuer: string
   readonly rootCertBundle?: LocalFile
   readonly jwks?: LocalFile
-  /** As whom members are checked. */
+  /** Account that runbook uses for health checks of the registry instances. */
   readonly account: { readonly username: string; readonly password: { readonly secret: string } }
 }
 
@@ -332,7 +335,7 @@ export type StorageSpec =
       readonly region: string
       readonly endpoint?: string
       readonly rootDirectory: string
-      /** Both or neither: without them the instance's role is used. */
+      /** S3 access key. If both keys are absent, the instance's IAM role is used. */
       readonly accessKey?: { readonly secret: string }
       readonly secretKey?: { readonly secret: string }
       readonly secure: boolean
@@ -358,42 +361,42 @@ export type StorageSpec =
       readonly username: string
       readonly password: { readonly secret: string }
       readonly container: string
-      /** The project, which version 3 of the identity service wants to know, as it does the domain of user and project. */
+      /** OpenStack project. Version 3 of the identity API needs both project and domain. */
       readonly tenant?: string
       readonly domain?: string
       readonly region?: string
     }
 
-/** Where one product is reached through the balancer. */
+/** The load balancer endpoint for one product. */
 export interface Frontend {
-  /** Address the balancer binds: '*', '::' or one of its own. */
+  /** Address that the load balancer listens on: '*', '::' or a specific IP. */
   readonly bind: string
-  /** Name or address clients use. */
+  /** Host name or address that clients use. */
   readonly name: string
   readonly port: number
-  /** Who answers there in place of the product's own members: 'address:port' by name. */
+  /** Backends ('address:port' by name) that receive the traffic instead of the product's own hosts. */
   readonly servedBy?: { readonly [name: string]: string }
 }
 
-/** One address that one of several balancers holds. */
+/** A virtual IP address that fails over between load balancers. */
 export interface AddressSpec {
   readonly ip: string
-  /** Length of the prefix of its network. Absent: the address stands alone. */
+  /** Network prefix length. If absent, the IP is added as a single address. */
   readonly bits?: number
-  /** Absent: the one whose network has the address. */
+  /** Network interface. Defaults to the interface whose subnet contains the IP. */
   readonly interface?: string
-  /** Number of the virtual router, 1 to 255. */
+  /** VRRP virtual router id, from 1 to 255. */
   readonly routerId: number
-  /** All who take part, in playbook order, also those that a run goes on without. `address`: the playbook's, a name or an IP. */
+  /** All load balancers that share the IP, including any that the current run skips. */
   readonly members: readonly { readonly host: HostName; readonly address: string }[]
 }
 
 export type LoadBalancerSpec =
   | {
       readonly kind: 'haproxy' | 'nginx'
-      /** The hosts that carry the same configuration. */
+      /** Load balancer hosts, which all get the same configuration. */
       readonly hosts: readonly HostName[]
-      /** What they share. Absent: clients find them by other means. */
+      /** Virtual IP shared by the load balancers, if any. */
       readonly address?: AddressSpec
       readonly ucp?: Frontend
       readonly dtr?: Frontend
@@ -401,12 +404,12 @@ export type LoadBalancerSpec =
     }
   | {
       readonly kind: 'external'
-      /** Where the commands run. */
+      /** Host on which the `add`, `remove` and `list` commands run. */
       readonly host: HostName
-      /** argv; the words {product}, {host}, {address}, {port} are replaced. */
+      /** Command that adds a backend. The placeholders {product}, {host}, {address} and {port} are substituted. */
       readonly add: readonly string[]
       readonly remove: readonly string[]
-      /** Answers the members of a product, one `host` a line. */
+      /** Command that prints a product's backends, one host per line. */
       readonly list: readonly string[]
       readonly ucp?: Frontend
       readonly dtr?: Frontend

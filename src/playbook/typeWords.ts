@@ -1,6 +1,6 @@
-/** What to write where a value is of another type than it should be. */
-export function typeHelp(wanted: string, value: unknown, written: string, like: string): string {
-  if (value === null) return `give it a value${like}, or delete the key`
+/** Returns the help text for a value of the wrong type. */
+export function typeHelp(wanted: string, value: unknown, written: string, exampleHint: string): string {
+  if (value === null) return `give it a value${exampleHint}, or delete the key`
   if (wanted === 'string' && (typeof value === 'number' || typeof value === 'boolean'))
     return `quote it: '${written}'`
   if (wanted === 'boolean' && typeof value === 'string' && /^(yes|on|y)$/i.test(value)) return 'write true'
@@ -8,10 +8,10 @@ export function typeHelp(wanted: string, value: unknown, written: string, like: 
   if (wanted === 'integer' && typeof value === 'string' && /^\d+$/.test(value))
     return `write it without quotes: ${value}`
   if (wanted === 'array' && typeof value === 'string') return `make it a list: [${value}]`
-  return `write ${typeName(wanted)}${like}`
+  return `write ${typeName(wanted)}${exampleHint}`
 }
 
-/** 'a text', for JSON Schema's 'string'. */
+/** Translates a JSON Schema type for messages, for example 'array' to 'a list'. */
 export function typeName(type: string): string {
   const names: { [type: string]: string } = {
     string: 'a text',
@@ -21,14 +21,14 @@ export function typeName(type: string): string {
     array: 'a list',
     object: 'a map',
   }
-  // Where several types will do, they come as 'integer,string'.
+  // Several allowed types arrive comma-separated, as in 'integer,string'.
   return type
     .split(',')
-    .map(one => names[one] ?? one)
+    .map(name => names[name] ?? name)
     .join(' or ')
 }
 
-/** What a value is, in the same words. */
+/** Describes the type of a value for an error message. */
 export function kindOf(value: unknown): string {
   if (value === null || value === undefined) return 'empty'
   if (Array.isArray(value)) return 'a list'

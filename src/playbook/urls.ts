@@ -9,10 +9,10 @@ const URL_KEYS = [
   'storage/endpoint',
   'storage/authUrl',
 ]
-/** Names from which URLs are built. */
+/** Playbook keys whose values are used as the host name in a URL. */
 const NAME_KEYS = ['loadBalancer/ucp/name', 'loadBalancer/dtr/name', 'loadBalancer/registry/name']
 
-/** Finds URLs and names that match their pattern and still cannot be parsed, such as port 99999 or the address 300.1.1.1. */
+/** Finds URLs and host names that pass the schema's pattern but cannot be parsed, such as port 99999 or IP 300.1.1.1. */
 export function findInvalidUrls(root: Placed, known: readonly SchemaProblem[]): readonly SchemaProblem[] {
   return [...URL_KEYS, ...NAME_KEYS].flatMap(key => {
     const value = nodeAt(root, key.split('/'))?.value

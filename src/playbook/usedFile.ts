@@ -15,11 +15,11 @@ import validate from './validate.gen.js'
 
 export type Named = { readonly [name: string]: Json }
 
-/** A file of steps that a playbook uses. */
+/** A step file that a playbook includes with `uses`. */
 export interface UsedFile {
-  /** Relative to the playbook. */
+  /** File path relative to the playbook. */
   readonly file: string
-  /** Its parameters with their defaults; null: it must be given. */
+  /** Parameters with their defaults. Null marks a required parameter. */
   readonly vars: Named
   readonly steps: readonly OwnStep[]
 }
@@ -30,15 +30,14 @@ interface Around {
   readonly findings: Finding[]
 }
 
-/** 'node-exporter' of 'lib/node-exporter.steps.yml' */
+/** Derives a step name from a file path: 'lib/node-exporter.steps.yml' becomes 'node-exporter'. */
 export function nameOfFile(file: string): string {
   return basename(file).replace(/(\.steps)?\.(ya?ml|json)$/, '')
 }
 
 /**
- * Reads the file that a step names under `uses`.
- * @param within the files in which the step stands, outermost first
- * @returns undefined when it cannot be used, which is then told
+ * Loads the step file named by `uses`. Reports the problem and returns undefined if the file is unusable.
+ * @param within chain of files that include this step, outermost first
  */
 export function usedFile(
   { uses = '', with: given = {} }: OwnStep,
@@ -49,10 +48,10 @@ export function usedFile(
   const here = [...path, 'uses']
   const file = join(dirname(within.at(-1) ?? ''), uses)
   if (within.includes(file)) {
-    const way = [...within.slice(within.indexOf(file)), file]
-    const message = way
+    const cycle = [...within.slice(within.indexOf(file)), file]
+    const message = cycle
       .slice(1)
-      .reduce((all, one, i) => `${all}${i === 0 ? ' uses ' : ', which uses '}${one}`, way[0])
+      .reduce((all, next, i) => `${all}${i === 0 ? ' uses ' : ', which uses '}${next}`, cycle[0])
     findings.push(find('RB0225', here, message ?? '', 'let one of them do without the other'))
     return undefined
   }
@@ -70,13 +69,13 @@ export function usedFile(
   const missing = Object.keys(vars).filter(name => vars[name] === null && !Object.hasOwn(given, name))
   for (const name of missing)
     findings.push(find('RB0226', here, `${file} needs '${name}'`, "add it under 'with'"))
-  // Told already: what uses it is not wrong too.
+  // Fill missing parameters with empty strings to avoid follow-up errors.
   return { file, vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) }, steps }
 }
 
 const parts = ['vars', 'steps']
 
-/** Held to the schema of playbooks, of which it has two sections. */
+/** Validates a step file by wrapping its `vars` and `steps` in a minimal playbook. */
 function contentOf(
   file: string,
   source: Source,
@@ -84,31 +83,31 @@ function contentOf(
 ): Pick<UsedFile, 'vars' | 'steps'> | undefined {
   const { root } = source
   const value = root.value as { readonly vars?: Named; readonly steps?: readonly OwnStep[] }
-  const tell = (code: string, message: string, help: string, range = { start: 0, end: 1 }): void => {
+  const report = (code: string, message: string, help: string, range = { start: 0, end: 1 }): void => {
     sources.diagnostics.push(diagnosticAt(source, range, { code, severity: severityOf(code), message, help }))
   }
   if (root.members === undefined || !Array.isArray(value.steps)) {
-    tell('RB0123', "a file that is used has 'steps', and maybe 'vars'", "write its steps under 'steps:'")
+    report('RB0123', "a file that is used has 'steps', and maybe 'vars'", "write its steps under 'steps:'")
     return undefined
   }
   for (const [key] of root.members)
     if (!parts.includes(key))
-      tell(
+      report(
         'RB0122',
         `unknown key '${key}' in ${file}`,
         suggestion(key, parts, 'keys here'),
         keyPlaceOf(root, [], key),
       )
   const { vars = {}, steps } = value
-  const whole = { runbook: 1, name: 'x', hosts: { x: { address: 'x' } }, vars, steps }
-  if (validate(whole)) return { vars, steps }
-  const of = { schema: playbookSchema, name: 'playbook' }
-  const { problems, isTyped } = shapeProblems(validate.errors ?? [], root, source.source, of)
-  for (const { code, message, help, range } of problems) tell(code, message, help ?? '', range)
+  const wrapper = { runbook: 1, name: 'x', hosts: { x: { address: 'x' } }, vars, steps }
+  if (validate(wrapper)) return { vars, steps }
+  const fileKind = { schema: playbookSchema, name: 'playbook' }
+  const { problems, isTyped } = shapeProblems(validate.errors ?? [], root, source.source, fileKind)
+  for (const { code, message, help, range } of problems) report(code, message, help ?? '', range)
   return isTyped ? { vars, steps } : undefined
 }
 
-/** Files are named relative to the one that names them. */
+/** Returns file accessors that resolve names relative to the including step file. */
 export function besideFile(
   within: string | undefined,
   { text, copy, like, lineEnds, tree }: FilesBeside,

@@ -10,15 +10,15 @@ import { parseYaml } from './yaml.ts'
 type Find = ReturnType<typeof finder>
 type Named = { readonly [name: string]: Json }
 
-/** Values that are written in one place. */
+/** Variables defined in one place: a `vars` section or a variable file. */
 interface Layer {
   readonly values: Named
-  /** Where in the playbook, or in `source`. */
+  /** Path of the variables within the playbook, or within `source` if set. */
   readonly path: Path
   readonly source?: Source
 }
 
-/** Everything named `vars`, nearest first. */
+/** All variable layers by scope. Each list starts with the highest precedence. */
 interface Layers {
   readonly common: readonly Layer[]
   readonly roles: { readonly [role: string]: readonly Layer[] }
@@ -26,35 +26,38 @@ interface Layers {
 }
 
 export interface Values {
-  /** Those of every host. Absent: the playbook has none. */
+  /** Variables that apply to all hosts. */
   readonly vars?: Named
-  /** Those that a host has besides, or in place of them. */
+  /** Per-host variables, which extend or override `vars`. */
   readonly hostVars?: { readonly [host: HostName]: Named }
-  /** Where a value stands that a path like ['hosts', 'w1', 'vars', 'port'] means. Undefined: where the path says. */
+  /** Finds the file and path where a variable such as ['hosts', 'w1', 'vars', 'port'] is actually defined. */
   readonly placeOf: (path: Path) => Pick<Layer, 'path' | 'source'> | undefined
 }
 
 interface Around {
   readonly roles: { readonly [role: string]: readonly HostName[] }
   readonly sources: Sources
-  /** What `--set` says: 'NAME=VALUE'. */
+  /** `--set` overrides in the form 'NAME=VALUE'. */
   readonly given: readonly string[]
   readonly find: Find
   readonly findings: Finding[]
 }
 
-/** The values of a playbook by their precedence: `--set`, then the host's, its roles', everybody's, and those of files. */
-export function resolveValues(playbook: Playbook, around: Around): Values {
-  const { roles } = around
-  const layersOf = (of: Section, path: Path): readonly Layer[] => sectionLayers(of, path, around)
+/**
+ * Resolves variables in order of precedence: `--set`, host, role, playbook. At each level, `vars` overrides
+ * `varsFiles`.
+ */
+export function resolveValues(playbook: Playbook, context: Around): Values {
+  const { roles } = context
+  const layersOf = (section: Section, path: Path): readonly Layer[] => sectionLayers(section, path, context)
   const layers: Layers = {
     common: layersOf(playbook, []),
     roles: mapped(playbook.roles ?? {}, (role, name) => layersOf(role, ['roles', name])),
     hosts: mapped(playbook.hosts, (host, name) => layersOf(host, ['hosts', name])),
   }
-  for (const name of Object.keys(playbook.roles ?? {})) requireRole(name, playbook, around)
-  const given = givenValues(layers, around)
-  const vars = merged([{ values: given, path: [] }, ...layers.common])
+  for (const name of Object.keys(playbook.roles ?? {})) requireRole(name, playbook, context)
+  const overrides = givenValues(layers, context)
+  const vars = merged([{ values: overrides, path: [] }, ...layers.common])
   const hostVars: { [host: HostName]: Named } = {}
   const ofRole = Object.keys(layers.roles).map(role => ({
     role,
@@ -62,19 +65,19 @@ export function resolveValues(playbook: Playbook, around: Around): Values {
     values: merged(layers.roles[role] ?? []),
   }))
   for (const host of Object.keys(playbook.hosts).sort()) {
-    const own = layers.hosts[host] ?? []
+    const hostLayers = layers.hosts[host] ?? []
     const ofRoles = ofRole.filter(({ hosts }) => hosts.has(host))
-    if (own.length + ofRoles.length === 0) continue
-    const near = merged(own)
-    requireAgreement(host, { ...given, ...near }, ofRoles, around)
-    const all = { ...merged(ofRoles.map(({ values }) => ({ values, path: [] }))), ...near }
-    const left = Object.entries(all).filter(([name]) => !Object.hasOwn(given, name))
-    if (left.length > 0) hostVars[host] = Object.fromEntries(left)
+    if (hostLayers.length + ofRoles.length === 0) continue
+    const hostValues = merged(hostLayers)
+    requireAgreement(host, { ...overrides, ...hostValues }, ofRoles, context)
+    const all = { ...merged(ofRoles.map(({ values }) => ({ values, path: [] }))), ...hostValues }
+    const remaining = Object.entries(all).filter(([name]) => !Object.hasOwn(overrides, name))
+    if (remaining.length > 0) hostVars[host] = Object.fromEntries(remaining)
   }
-  const missing = requireValues(vars, hostVars, playbook, around)
-  const hasNone = layers.common.length === 0 && Object.keys(given).length === 0
+  const missing = requireValues(vars, hostVars, playbook, context)
+  const hasNone = layers.common.length === 0 && Object.keys(overrides).length === 0
   return {
-    // Told already: what uses it is not wrong too.
+    // Fill missing variables with empty strings to avoid follow-up errors.
     ...(!hasNone && { vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) } }),
     ...(Object.keys(hostVars).length > 0 && { hostVars }),
     placeOf: path => placeIn(layers, roles, path),
@@ -86,33 +89,33 @@ interface Section {
   readonly varsFiles?: readonly string[]
 }
 
-function sectionLayers({ vars, varsFiles = [] }: Section, path: Path, around: Around): readonly Layer[] {
+function sectionLayers({ vars, varsFiles = [] }: Section, path: Path, context: Around): readonly Layer[] {
   const files = varsFiles.flatMap((file, i): readonly Layer[] => {
     const here = [...path, 'varsFiles', i]
-    const source = around.sources.open(file, here, around.findings)
+    const source = context.sources.open(file, here, context.findings)
     if (source === undefined) return []
     if (source.root.members !== undefined) return [{ values: source.root.value as Named, path: [], source }]
     const message = `'${file}' has no names with values, as in 'port: 80'`
-    around.findings.push(around.find('RB0205', here, message, 'give each value a name'))
+    context.findings.push(context.find('RB0205', here, message, 'give each value a name'))
     return []
   })
   const own = vars === undefined ? [] : [{ values: vars as Named, path: [...path, 'vars'] }]
   return [...own, ...files.reverse()]
 }
 
-/** Whole values: maps are never put together. */
+/** Merges layers so that earlier ones win. The merge is shallow: nested maps are replaced, not combined. */
 function merged(layers: readonly Layer[]): Named {
   return Object.fromEntries([...layers].reverse().flatMap(({ values }) => Object.entries(values)))
 }
 
 function mapped<Value, Made>(
-  of: { readonly [name: string]: Value },
-  make: (value: Value, name: string) => Made,
+  record: { readonly [name: string]: Value },
+  transform: (value: Value, name: string) => Made,
 ): { readonly [name: string]: Made } {
   return Object.fromEntries(
-    Object.entries(of).flatMap(([name, value]) => {
-      const made = make(value, name)
-      return Array.isArray(made) && made.length === 0 ? [] : [[name, made]]
+    Object.entries(record).flatMap(([name, value]) => {
+      const result = transform(value, name)
+      return Array.isArray(result) && result.length === 0 ? [] : [[name, result]]
     }),
   )
 }
@@ -124,10 +127,10 @@ function requireRole(name: string, { hosts }: Playbook, { roles, find, findings 
   findings.push(find('RB0220', ['roles', name], `no host has the role '${name}'`, help))
 }
 
-/** Between two roles of a host nothing says which is nearer. */
+/** Reports variables that two roles of the same host set to different values. */
 function requireAgreement(
   host: HostName,
-  near: Named,
+  overriding: Named,
   ofRoles: readonly { readonly role: string; readonly values: Named }[],
   { find, findings }: Around,
 ): void {
@@ -136,7 +139,7 @@ function requireAgreement(
     for (const [name, value] of Object.entries(values)) {
       const before = first.get(name)
       if (before === undefined) first.set(name, { role, value })
-      else if (!Object.hasOwn(near, name) && JSON.stringify(before.value) !== JSON.stringify(value)) {
+      else if (!Object.hasOwn(overriding, name) && JSON.stringify(before.value) !== JSON.stringify(value)) {
         const both = `${shown(before.value)} and ${shown(value)}`
         const message = `${host} is in ${before.role} and ${role}, and both set '${name}' (${both})`
         const help = `set it on ${host}: hosts: { ${host}: { vars: { ${name}: … } } }`
@@ -150,7 +153,7 @@ function shown(value: Json): string {
   return text.length > 40 ? `${text.slice(0, 39)}…` : text
 }
 
-/** A name without a value has to get one somewhere. @returns those that have none anywhere */
+/** Reports variables that are declared but never given a value, and returns their names. */
 function requireValues(
   vars: Named,
   hostVars: NonNullable<Values['hostVars']>,
@@ -177,22 +180,22 @@ function requireValues(
 function givenValues(layers: Layers, { given, find, findings }: Around): Named {
   const all = [layers.common, ...Object.values(layers.roles), ...Object.values(layers.hosts)].flat()
   const values: { [name: string]: Json } = {}
-  for (const words of given) {
-    const at = words.indexOf('=')
-    const [name, text] = [words.slice(0, at), words.slice(at + 1)]
-    const before = all.flatMap(layer => (Object.hasOwn(layer.values, name) ? [layer.values[name]] : []))
-    if (before.length === 0) {
+  for (const assignment of given) {
+    const separator = assignment.indexOf('=')
+    const [name, text] = [assignment.slice(0, separator), assignment.slice(separator + 1)]
+    const existing = all.flatMap(layer => (Object.hasOwn(layer.values, name) ? [layer.values[name]] : []))
+    if (existing.length === 0) {
       const known = [...new Set(all.flatMap(layer => Object.keys(layer.values)))]
       const help = `${suggestion(name, known, 'vars')}${known.length === 0 ? ': write it under vars first' : ''}`
       findings.push(find('RB0223', ['vars'], `--set ${name}: no value has that name`, help))
     }
-    // 1.10 in place of a text stays one.
-    values[name] = before.some(value => typeof value === 'string') ? text : valueOf(text)
+    // If the variable is a string in the playbook, keep the override as a string, so that 1.10 does not become 1.1.
+    values[name] = existing.some(value => typeof value === 'string') ? text : valueOf(text)
   }
   return values
 }
 
-/** Written as in the playbook; what would lose digits there, or is no YAML, is a text. */
+/** Parses a `--set` value as YAML. Falls back to a string if it is invalid YAML or would lose digits. */
 function valueOf(text: string): Json {
   const { root, problems } = parseYaml(text)
   return problems.length > 0 || root === undefined ? text : (root.value as Json)
@@ -205,14 +208,14 @@ function placeIn(
 ): Pick<Layer, 'path' | 'source'> | undefined {
   const at = path.indexOf('vars')
   const [name, ...rest] = path.slice(at + 1)
-  const [of, key = ''] = path
+  const [scope, key = ''] = path
   if (at < 0 || name === undefined) return undefined
   const candidates =
     at === 0
       ? layers.common
-      : of === 'roles'
+      : scope === 'roles'
         ? (layers.roles[key] ?? [])
-        : of === 'hosts'
+        : scope === 'hosts'
           ? [
               ...(layers.hosts[key] ?? []),
               ...Object.keys(layers.roles).flatMap(role =>

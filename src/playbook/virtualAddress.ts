@@ -2,19 +2,19 @@ import { plainIp, routerIdOf } from '../plan/ip.ts'
 import type { VirtualAddress } from './schema.gen.ts'
 import type { AddressSpec } from './topology.ts'
 
-/** The address that balancers share, and who takes part. */
+/** Resolves the virtual IP that the load balancers share, and lists the balancers that can hold it. */
 export function resolveAddress(
   written: VirtualAddress,
   balancers: readonly string[],
   hosts: { readonly [name: string]: { readonly address: string } },
 ): AddressSpec {
-  const from = typeof written === 'string' ? { ip: written } : written
-  const [ip = '', bits] = from.ip.split('/')
+  const settings = typeof written === 'string' ? { ip: written } : written
+  const [ip = '', bits] = settings.ip.split('/')
   return {
     ip: plainIp(ip),
     ...(bits !== undefined && { bits: Number(bits) }),
-    ...(from.interface !== undefined && { interface: from.interface }),
-    routerId: from.routerId ?? routerIdOf(ip),
+    ...(settings.interface !== undefined && { interface: settings.interface }),
+    routerId: settings.routerId ?? routerIdOf(ip),
     members: balancers.map(host => ({ host, address: hosts[host]?.address ?? host })),
   }
 }

@@ -4,26 +4,29 @@ import type { Placed, Range } from './placed.ts'
 import type { Problem } from './problem.ts'
 import { depthMax, notAWord, tooDeep } from './syntax.ts'
 
-/** Nodes that aliases may add to what is written; a playbook that shares a few maps needs some hundreds. */
+/** Limit on nodes created by alias expansion, as protection against YAML bombs. Normal playbooks need a few hundred. */
 const aliasedNodesMax = 20_000
-/** A file with more is not a playbook with mistakes but something else. */
+/** Maximum number of problems to report for one file. */
 const problemsMax = 1000
 const plainTags = new Set(
   ['str', 'int', 'float', 'bool', 'null', 'map', 'seq'].map(name => `tag:yaml.org,2002:${name}`),
 )
 
 export interface Parsed {
-  /** Absent when the text is no YAML at all, or means nothing. */
+  /** The parsed value. Absent if the text is empty or not valid YAML. */
   readonly root?: Placed
   readonly problems: readonly Problem[]
 }
 
-/** Values with places, and what a playbook refuses though it is YAML. The document must be free of syntax errors. */
+/**
+ * Converts a syntactically valid YAML document into values with source ranges, and reports constructs that playbooks
+ * forbid.
+ */
 export function walk(document: Document, text: string, lines: Lines): Parsed {
   const problems: Problem[] = []
   const anchors = new Map<string, Node>()
-  const made = new Map<Node, { placed: Placed; size: number }>()
-  const open = new Set<Node>()
+  const converted = new Map<Node, { placed: Placed; size: number }>()
+  const ancestors = new Set<Node>()
   const budget = { aliased: 0, isSpent: false }
 
   const report = (code: string, range: Range, message: string, help: string) => {
@@ -34,16 +37,16 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
     size: 1,
   })
 
-  function visit(node: Node | null, near: Range, depth: number): { placed: Placed; size: number } {
-    if (node === null) return scalar(null, near)
-    const range = nodeRange(node, near)
+  function visit(node: Node | null, fallback: Range, depth: number): { placed: Placed; size: number } {
+    if (node === null) return scalar(null, fallback)
+    const range = nodeRange(node, fallback)
     if (isAlias(node)) return follow(node.source, range, depth)
     if (depth > depthMax) {
       if (!budget.isSpent) problems.push(tooDeep(range))
       budget.isSpent = true
       return scalar(null, range)
     }
-    const known = made.get(node)
+    const known = converted.get(node)
     if (known !== undefined) return known
     if (node.anchor !== undefined) anchors.set(node.anchor, node)
     if (node.tag !== undefined && !plainTags.has(node.tag)) {
@@ -55,14 +58,14 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
         'delete the tag; a playbook is plain data',
       )
     }
-    open.add(node)
+    ancestors.add(node)
     const result = isMap(node)
       ? map(node.items as Pair<Node, Node | null>[], range, depth)
       : isSeq(node)
         ? list(node.items as (Node | null)[], range, depth)
         : leaf(node, range)
-    open.delete(node)
-    made.set(node, result)
+    ancestors.delete(node)
+    converted.set(node, result)
     return result
   }
 
@@ -77,7 +80,7 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
       )
       return scalar(null, range)
     }
-    if (open.has(target)) {
+    if (ancestors.has(target)) {
       report(
         'RB0111',
         range,
@@ -180,7 +183,7 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
         `quote it ('${written}') when the zero belongs to it; write ${String(value)} when it does not`,
       )
     }
-    // A version, mostly, an account's number, or a commit such as 12345e1.
+    // Catch numbers that lose digits when parsed, such as the version 1.10 or the commit hash 12345e1.
     const isOther = String(value) !== written && !/^[-+]?0(?:[ox]|\d+$)/.test(written)
     if (isScalar(node) && node.type === 'PLAIN' && typeof value === 'number' && isOther) {
       report(
@@ -213,12 +216,12 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
   return budget.isSpent ? { problems } : { root: placed, problems }
 }
 
-/** With `stringKeys` every key is a text, and an empty one is null. */
+/** Returns a map key as a string. The parser yields null for an empty key. */
 function keyText(value: unknown): string {
   return typeof value === 'string' ? value : ''
 }
 
-function nodeRange(node: Node | null | undefined, near: Range): Range {
+function nodeRange(node: Node | null | undefined, fallback: Range): Range {
   const range = node?.range
-  return range ? { start: range[0], end: Math.max(range[0], range[1]) } : near
+  return range ? { start: range[0], end: Math.max(range[0], range[1]) } : fallback
 }

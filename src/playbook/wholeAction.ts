@@ -6,10 +6,10 @@ import { shapeProblems } from './shape.ts'
 import type { ActionSpec, WholeAction } from './steps.ts'
 import validate from './validate.gen.js'
 
-/** What is wrong with a map that was to be an action: as in a playbook, but for the place. */
+/** A validation error in an action that was computed from an expression. */
 export interface WrongAction {
   readonly code: string
-  /** In the map. */
+  /** Path of the error within the action's map. */
   readonly path: Path
   readonly message: string
   readonly help: string | undefined
@@ -17,7 +17,7 @@ export interface WrongAction {
 
 const nowhere = { start: 0, end: 0 }
 
-/** An action from a map that came from a value: held to the schema, with the defaults of one that is written out. */
+/** Validates an action computed from an expression against the playbook schema, and applies its defaults. */
 export function actionFrom(kind: WholeAction['kind'], keys: Json): ActionSpec | WrongAction {
   const value = {
     runbook: 1,
@@ -27,8 +27,8 @@ export function actionFrom(kind: WholeAction['kind'], keys: Json): ActionSpec | 
   }
   if (!validate(value)) {
     const [error] = validate.errors ?? []
-    const of = { schema: playbookSchema, name: 'playbook' }
-    const [problem] = error === undefined ? [] : shapeProblems([error], placed(value), '', of).problems
+    const fileKind = { schema: playbookSchema, name: 'playbook' }
+    const [problem] = error === undefined ? [] : shapeProblems([error], placed(value), '', fileKind).problems
     if (error === undefined || problem === undefined)
       throw new Error('the schema refuses, and does not say why')
     const key = error.params['additionalProperty']
@@ -44,17 +44,17 @@ export function actionFrom(kind: WholeAction['kind'], keys: Json): ActionSpec | 
       help: problem.help,
     }
   }
-  let wrong: WrongAction | undefined
+  let failure: WrongAction | undefined
   const noFiles: FilesBeside = new Proxy({} as FilesBeside, {
     get: () => () => {
       const message = `a file beside the playbook is named in the step itself, not in a value`
-      wrong = { code: 'RB0903', path: ['source'], message, help: `write: ${kind}: { source: … }` }
+      failure = { code: 'RB0903', path: ['source'], message, help: `write: ${kind}: { source: … }` }
       return { file: '', sha256: '' }
     },
   })
   const [action] = actionsOf({ [kind]: keys }, [], noFiles)
-  if (wrong !== undefined || action === undefined)
-    return wrong ?? { code: 'RB0901', path: [], message: '', help: '' }
+  if (failure !== undefined || action === undefined)
+    return failure ?? { code: 'RB0901', path: [], message: '', help: '' }
   return action
 }
 
@@ -62,7 +62,7 @@ function placed(value: unknown): Placed {
   if (Array.isArray(value)) return { value, range: nowhere, items: value.map(placed) }
   if (typeof value !== 'object' || value === null) return { value, range: nowhere }
   const members = Object.entries(value).map(
-    ([name, one]) => [name, { key: nowhere, node: placed(one) }] as const,
+    ([name, member]) => [name, { key: nowhere, node: placed(member) }] as const,
   )
   return { value, range: nowhere, members: new Map(members) }
 }

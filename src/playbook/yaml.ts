@@ -6,8 +6,8 @@ import { syntaxProblems, tooDeep } from './syntax.ts'
 import { type Parsed, walk } from './walk.ts'
 
 /**
- * One YAML 1.2 document as values with places. Stricter than YAML: no duplicate keys, unknown tags, cycles, alias bombs,
- * directives, further documents, numbers with leading zeros. Never throws and ends in time linear in the text.
+ * Parses one YAML 1.2 document into values with source ranges, in linear time and without throwing. Rejects duplicate
+ * keys, unknown tags, cycles, alias bombs, directives, extra documents and numbers with leading zeros.
  */
 export function parseYaml(text: string): Parsed {
   if (text.trim() === '')
@@ -16,8 +16,8 @@ export function parseYaml(text: string): Parsed {
         { code: 'RB0105', message: 'the file is empty', range: { start: 0, end: 0 }, help: emptyHelp },
       ],
     }
-  const odd = directiveIn(text) ?? loneReturnIn(text)
-  if (odd !== undefined) return { problems: [odd] }
+  const problem = directiveIn(text) ?? loneReturnIn(text)
+  if (problem !== undefined) return { problems: [problem] }
   const document = documentOf(text)
   if (document === undefined) return { problems: [tooDeep({ start: 0, end: 1 })] }
   const lines = linesOf(text)
@@ -37,21 +37,22 @@ export function parseYaml(text: string): Parsed {
   return walk(document, text, lines)
 }
 
-/** What a playbook refuses so that nobody is surprised, and other tools take: numbers by their digits, `yes`, tags. */
+/** Problem codes that only apply to playbooks: custom tags, lossy numbers and unquoted yes/no. */
 const strict = new Set(['RB0110', 'RB0114', 'RB0115'])
 
 /**
- * YAML that was written for another tool, with the limits of a playbook and without its strictness. No root: there is nothing in the text.
+ * Parses YAML written for another tool. Applies the size and depth limits of a playbook, but not its stricter style
+ * rules.
  */
 export function parseForeign(
   text: string,
 ): { readonly root?: Placed } | { readonly line: number; readonly message: string } {
-  // As long as before, so that places stay.
+  // Turn a leading directive into a comment of the same length, so that offsets stay valid.
   const { root, problems } = parseYaml(text.replace(/^(\uFEFF?(?:[ \t]*(?:#.*)?\r?\n)*)%/, '$1#'))
-  const wrong = problems.find(({ code }) => !strict.has(code))
-  if (wrong === undefined) return root === undefined ? {} : { root }
-  if (wrong.code === 'RB0105') return {}
-  return { line: positionOf(linesOf(text), wrong.range.start).line, message: wrong.message }
+  const problem = problems.find(({ code }) => !strict.has(code))
+  if (problem === undefined) return root === undefined ? {} : { root }
+  if (problem.code === 'RB0105') return {}
+  return { line: positionOf(linesOf(text), problem.range.start).line, message: problem.message }
 }
 
 function documentOf(text: string): ReturnType<typeof parseDocument> | undefined {
@@ -59,11 +60,11 @@ function documentOf(text: string): ReturnType<typeof parseDocument> | undefined 
     return parseDocument(text, {
       prettyErrors: false,
       stringKeys: true,
-      uniqueKeys: false, // checked by us: theirs takes time by the square of the keys
-      logLevel: 'error', // 'silent' would also keep quiet about a second document
+      uniqueKeys: false, // the library's duplicate check takes quadratic time
+      logLevel: 'error', // 'silent' would hide the error about a second document
     })
   } catch (error) {
-    // The parser recurses; how deep it gets before the stack ends depends on the machine.
+    // The parser is recursive, so very deep nesting overflows the stack.
     if (error instanceof RangeError) return undefined
     throw error
   }
@@ -85,7 +86,10 @@ function directiveIn(text: string): Problem | undefined {
   }
 }
 
-/** A line break to YAML and to other tools, and none to this parser: what follows could be taken for part of a comment. */
+/**
+ * Reports a carriage return without a line feed. Other tools treat it as a line break but this parser does not, so the
+ * text after it could be hidden in a comment.
+ */
 function loneReturnIn(text: string): Problem | undefined {
   const start = text.search(/\r(?!\n)/)
   if (start < 0) return undefined

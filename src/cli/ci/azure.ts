@@ -2,7 +2,7 @@ import { authorship, caller, type Forge, type Job, needed, objects, textOf } fro
 
 const VERSION = 'api-version=7.1'
 
-/** Azure DevOps, by REST API 7.1: a thread of the pull request, pull request statuses. */
+/** Creates an Azure DevOps client (REST API 7.1) that uses pull request threads and statuses. */
 export function azure(job: Job): Forge {
   const { env } = job
   const {
@@ -42,7 +42,7 @@ export function azure(job: Job): Forge {
     async create(body) {
       await call('POST', `${pull}/threads?${VERSION}`, {
         comments: [{ parentCommentId: 0, content: body, commentType: 1 }],
-        // Closed: a plan is information, and no open question that blocks the merge.
+        // Create the thread as closed (4), so that it does not block the merge.
         status: 4,
       })
     },

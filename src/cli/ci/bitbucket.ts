@@ -10,7 +10,7 @@ import {
   textOf,
 } from './forge.ts'
 
-/** Bitbucket Cloud, by API 2.0: pull request comments, build statuses. It shows HTML as text, so it gets none. */
+/** Creates a Bitbucket Cloud client (API 2.0). Bitbucket does not render HTML in comments. */
 export function bitbucket(job: Job): Forge {
   const { env } = job
   const {
@@ -35,12 +35,12 @@ export function bitbucket(job: Job): Forge {
           readonly values?: unknown
           readonly next?: unknown
         } | null
-        for (const one of objects(answer?.values)) {
-          const body = textOf(content(one), 'raw')
-          if (body.startsWith(marker) && (await isOurs(one['user'], true)))
-            return { id: textOf(one, 'id'), body }
+        for (const comment of objects(answer?.values)) {
+          const body = textOf(content(comment), 'raw')
+          if (body.startsWith(marker) && (await isOurs(comment['user'], true)))
+            return { id: textOf(comment, 'id'), body }
         }
-        // The token goes only to where the first page was.
+        // Only follow links within the repository's API, so that the token is not sent elsewhere.
         url = typeof answer?.next === 'string' && answer.next.startsWith(`${base}/`) ? answer.next : undefined
       }
       return undefined
@@ -57,7 +57,7 @@ export function bitbucket(job: Job): Forge {
         'POST',
         `${base}/commit/${sha}/statuses/build`,
         {
-          // A status takes the place of an earlier one with the same key, which may have 40 characters.
+          // A status replaces an earlier one with the same key. Keys are limited to 40 characters.
           // https://developer.atlassian.com/cloud/bitbucket/rest/api-group-commit-statuses/
           key: identifier(name, name.length > 40 ? name.slice(0, 31) : name),
           name,

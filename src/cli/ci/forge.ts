@@ -4,13 +4,13 @@ import { fetchThrough } from '../../workflow/reach/http/proxy.ts'
 import { retried } from '../../workflow/reach/http/retry.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 
-/** A comment of ours that is there already. */
+/** A pull request comment that runbook posted earlier. */
 export interface Found {
   readonly id: string
   readonly body: string
 }
 
-/** What is known of a check: its verdict and a few words. */
+/** Result of a CI check, as reported to the code hosting service. */
 export interface Verdict {
   readonly name: string
   readonly state: 'success' | 'neutral' | 'failure'
@@ -25,14 +25,14 @@ export interface Verdict {
   }[]
 }
 
-/** The pull request that a job runs for, at its forge. */
+/** Client for the current pull request on a code hosting service ("forge") such as GitHub or GitLab. */
 export interface Forge {
   readonly name: 'github' | 'gitlab' | 'bitbucket' | 'azure' | 'gitea'
-  /** Characters a comment may have; below what the forge refuses. */
+  /** Maximum comment length in characters, somewhat below the service's limit. */
   readonly commentBudget: number
-  /** Whether it draws `<details>` and hides HTML comments. */
+  /** True if the service renders `<details>` and hides HTML comments. */
   readonly html: boolean
-  /** Makes of a text what does no more there than be read. */
+  /** Escapes text that the service would otherwise run as a command. */
   written?(text: string): string
   find(marker: string): Promise<Found | undefined>
   create(body: string): Promise<void>
@@ -40,15 +40,15 @@ export interface Forge {
   check(verdict: Verdict): Promise<void>
 }
 
-/** What a job gives to whoever speaks with its forge. */
+/** Environment variables and clock of the CI job. */
 export interface Job {
   readonly env: NodeJS.ProcessEnv
   readonly clock: Clock
 }
 
 /**
- * One request. Answers the parsed body.
- * @param isRepeatable a second time does no harm; unless given, that is so of all but POST
+ * Sends one API request and returns the parsed JSON body.
+ * @param isRepeatable whether a retry is safe; defaults to true for all methods except POST
  */
 export type Call = (
   method: 'GET' | 'POST' | 'PUT' | 'PATCH',
@@ -57,29 +57,26 @@ export type Call = (
   isRepeatable?: boolean,
 ) => Promise<unknown>
 
-/** The job has no token, or one that may not do this, as in pull requests from forks. */
+/** Thrown if the job has no token or the token lacks permission, as in pull requests from forks. */
 export class NotAllowed extends Quit {}
-/** Nobody knows whether it was done: no answer came, or the forge has a fault. */
+/** Thrown if the outcome of a request is unknown, after a timeout or a server error. */
 export class Unanswered extends Quit {}
 
 const TIMEOUT_MS = 30_000
-/** GitHub asks to wait a minute where it gives no number. */
+/** Total retry wait. Must exceed the one minute that GitHub asks rate-limited clients to wait. */
 const WAIT_MS = 150_000
-/** Pages of comments that are looked through; a pull request with more has other troubles. */
+/** Maximum number of comment pages to search. */
 export const MOST_PAGES = 30
 
-/**
- * Calls a forge with JSON, again where that may help. A token is in no error.
- * @throws NotAllowed, or Quit 'unreachable' with what was asked and what came back
- */
+/** Creates a JSON API client with retries. Error messages include the request and response, but never the token. */
 export function caller({ env, clock }: Job, headers: { readonly [name: string]: string }): Call {
   const fetch = fetchThrough(env)
   return async (method, url, body, isRepeatable = method !== 'POST') => {
-    const said = (what: string, kind = Quit): Quit =>
+    const createError = (detail: string, kind = Quit): Quit =>
       new kind(
         'unreachable',
-        `${method} ${url}: ${what}`,
-        'look at the token and what it may do; docs/ci.md lists what each forge needs',
+        `${method} ${url}: ${detail}`,
+        'check the token and its permissions; docs/ci.md lists what each CI service needs',
       )
     const send = async () => {
       const response = await fetch(url, {
@@ -97,25 +94,26 @@ export function caller({ env, clock }: Job, headers: { readonly [name: string]: 
     }
     const { status, text } = await retried(clock, { isRepeatable, waitMs: WAIT_MS }, send).catch(
       (error: unknown) => {
-        throw said(error instanceof Error ? `${error.message}${causeOf(error)}` : String(error), Unanswered)
+        throw createError(error instanceof Error ? `${error.message}${causeOf(error)}` : String(error), Unanswered)
       },
     )
     if (status < 200 || status > 299) {
       const kind = status === 403 ? NotAllowed : status >= 500 ? Unanswered : Quit
-      throw said(`${status} ${text.slice(0, 300)}`, kind)
+      throw createError(`${status} ${text.slice(0, 300)}`, kind)
     }
     try {
       return text === '' ? null : (JSON.parse(text) as unknown)
     } catch {
-      throw said('the answer is not JSON')
+      throw createError('the answer is not JSON')
     }
   }
 }
 
 /**
- * Tells comments of ours from those that somebody else began as ours begin, to have a plan written into a comment that he can change.
- * @param url of the account that the token is for
- * @param key what names an account there and at its comments
+ * Creates a check for whether the token's own account wrote a comment. Without the check, another user could copy
+ * runbook's marker and have the plan written into a comment that they can edit.
+ * @param url API endpoint that returns the token's account
+ * @param key field that identifies an account
  */
 export function authorship(
   call: Call,
@@ -123,46 +121,46 @@ export function authorship(
   key: string,
   ownAccount: (answer: unknown) => unknown = answer => answer,
 ): (author: unknown, isUnknownOurs: boolean) => Promise<boolean> {
-  let asked: Promise<string> | undefined
+  let lookup: Promise<string> | undefined
   return async (author, isUnknownOurs) => {
     const nameOf = (account: unknown): string => textOf(objects([account])[0], key)
-    // Tokens of jobs may not ask that everywhere.
-    asked ??= call('GET', url).then(
+    // Some services do not let job tokens look up their own account.
+    lookup ??= call('GET', url).then(
       answer => nameOf(ownAccount(answer)),
       () => '',
     )
-    const own = await asked
-    return own === '' ? isUnknownOurs : nameOf(author) === own
+    const ownName = await lookup
+    return ownName === '' ? isUnknownOurs : nameOf(author) === ownName
   }
 }
 
-/** The first reason is the one that says something, as a proxy's refusal. */
+/** Formats the root cause of an error, such as a proxy refusing the connection. */
 function causeOf(error: Error): string {
   let reason = error
   while (reason.cause instanceof Error) reason = reason.cause
   return reason === error ? '' : ` (${reason.message})`
 }
 
-/** A name by which a forge tells things apart, in the form it takes: with a digest where that form does not say all of the name. */
-export function identifier(name: string, form: string): string {
-  return form === name ? name : `${form}.${digest(name).slice(0, 8)}`
+/** Returns the sanitized form of a name, with a hash appended if sanitizing changed the name, so that it stays unique. */
+export function identifier(name: string, sanitized: string): string {
+  return sanitized === name ? name : `${sanitized}.${digest(name).slice(0, 8)}`
 }
 
-/** The objects of a list that came as JSON; anything else is none. */
+/** Returns the objects in a JSON array, or an empty list if the value is not an array. */
 export function objects(list: unknown): readonly { readonly [key: string]: unknown }[] {
   if (!Array.isArray(list)) return []
   return list.filter(
-    (one): one is { readonly [key: string]: unknown } => typeof one === 'object' && one !== null,
+    (item): item is { readonly [key: string]: unknown } => typeof item === 'object' && item !== null,
   )
 }
 
-/** Text of a member, '' when it is something else. */
+/** Returns a string or number field as a string, and '' for any other type. */
 export function textOf(object: { readonly [key: string]: unknown } | undefined, key: string): string {
   const value = object?.[key]
   return typeof value === 'string' ? value : typeof value === 'number' ? String(value) : ''
 }
 
-/** What the environment must say. @throws Quit that names all that is missing, NotAllowed if that is only the token */
+/** Reads required environment variables. Throws `NotAllowed` if only tokens are missing, and `Quit` otherwise. */
 export function needed<Name extends string>(
   env: NodeJS.ProcessEnv,
   names: readonly Name[],
@@ -172,7 +170,7 @@ export function needed<Name extends string>(
     throw new (missing.every(name => /TOKEN$/.test(name)) ? NotAllowed : Quit)(
       'usage',
       `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} not set`,
-      'docs/ci.md says who sets what',
+      'docs/ci.md lists the environment variables that each CI service needs',
     )
   return Object.fromEntries(names.map(name => [name, env[name] ?? ''])) as { readonly [name in Name]: string }
 }

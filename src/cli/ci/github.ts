@@ -14,7 +14,7 @@ import {
 
 const LEVELS = { error: 'failure', warning: 'warning', note: 'notice' } as const
 
-/** GitHub, by the REST API of 2022-11-28: issue comments, check runs. */
+/** Creates a GitHub client (REST API 2022-11-28) that uses issue comments and check runs. */
 export function github(job: Job): Forge {
   const { env } = job
   const { GITHUB_REPOSITORY: repository, GITHUB_TOKEN: token } = needed(env, [
@@ -42,13 +42,13 @@ export function github(job: Job): Forge {
         output: {
           title,
           summary,
-          annotations: annotations.map(one => ({
-            path: one.file,
-            start_line: one.line,
-            end_line: one.line,
-            annotation_level: LEVELS[one.severity],
-            message: one.message,
-            title: one.title,
+          annotations: annotations.map(annotation => ({
+            path: annotation.file,
+            start_line: annotation.line,
+            end_line: annotation.line,
+            annotation_level: LEVELS[annotation.severity],
+            message: annotation.message,
+            title: annotation.title,
           })),
         },
       })
@@ -56,7 +56,7 @@ export function github(job: Job): Forge {
   }
 }
 
-/** Gitea and Forgejo, by API v1: the same comments, commit statuses in place of checks. */
+/** Creates a Gitea or Forgejo client (API v1). Comments work as on GitHub, but commit statuses replace check runs. */
 export function gitea(job: Job): Forge {
   const { env } = job
   const {
@@ -100,12 +100,13 @@ function issueComments(
         const list = objects(
           await call('GET', `${base}/issues/${number()}/comments?${pageSize}&page=${page}`),
         )
-        for (const one of list) {
-          if (!textOf(one, 'body').startsWith(marker)) continue
-          // GitHub's own token of a job has no account to ask for, and comments as a bot; Gitea knows no bots.
-          const type = textOf(objects([one['user']])[0], 'type')
-          if (await isOurs(one['user'], type !== 'User'))
-            return { id: textOf(one, 'id'), body: textOf(one, 'body') }
+        for (const comment of list) {
+          if (!textOf(comment, 'body').startsWith(marker)) continue
+          // GitHub's job token cannot look up its own account, so accept any bot as the author. Gitea has no bot
+          // accounts.
+          const type = textOf(objects([comment['user']])[0], 'type')
+          if (await isOurs(comment['user'], type !== 'User'))
+            return { id: textOf(comment, 'id'), body: textOf(comment, 'body') }
         }
         if (list.length === 0) return undefined
       }
@@ -126,13 +127,13 @@ function pullNumber(env: NodeJS.ProcessEnv): string {
   throw new Quit('usage', 'this job runs for no pull request', 'run it on the event pull_request')
 }
 
-/** Of a pull request the head itself: GITHUB_SHA is then a merge that nobody pushed. */
+/** Returns the head commit of the pull request. GITHUB_SHA would be a temporary merge commit. */
 export function pushedSha(env: NodeJS.ProcessEnv): string | undefined {
   const sha = textOf(objects([pullOf(env)?.['head']])[0], 'sha')
   return sha === '' ? env['GITHUB_SHA'] : sha
 }
 
-/** Also of Dependabot's, whose jobs get as little. */
+/** True for pull requests from forks or from Dependabot, whose jobs get no secrets. */
 export function isPullFromFork(env: NodeJS.ProcessEnv): boolean {
   const head = objects([pullOf(env)?.['head']])[0]
   const from = textOf(objects([head?.['repo']])[0], 'full_name')

@@ -1,6 +1,6 @@
 import { authorship, caller, type Forge, type Job, MOST_PAGES, needed, objects, textOf } from './forge.ts'
 
-/** GitLab, by API v4: notes of a merge request, commit statuses. A job token may not write notes, so it needs a token of its own. */
+/** Creates a GitLab client (API v4). Requires GITLAB_TOKEN because the job token cannot write merge request notes. */
 export function gitlab(job: Job): Forge {
   const { env } = job
   const {
@@ -9,7 +9,7 @@ export function gitlab(job: Job): Forge {
     GITLAB_TOKEN: token,
   } = needed(env, ['CI_API_V4_URL', 'CI_PROJECT_ID', 'GITLAB_TOKEN'])
   const base = `${api}/projects/${encodeURIComponent(project)}`
-  // A pipeline of a fork runs in the fork, and the merge request is elsewhere.
+  // A fork's pipeline runs in the fork, but the merge request belongs to the target project.
   const target = env['CI_MERGE_REQUEST_PROJECT_ID'] || project
   const notes = (): string =>
     `${api}/projects/${encodeURIComponent(target)}/merge_requests/${needed(env, ['CI_MERGE_REQUEST_IID']).CI_MERGE_REQUEST_IID}/notes`
@@ -19,15 +19,16 @@ export function gitlab(job: Job): Forge {
     name: 'gitlab',
     commentBudget: 900_000,
     html: true,
-    // A line that begins with / can be a command such as /merge, to older versions also in a block of code.
+    // Indent lines that start with '/', which GitLab runs as commands such as /merge (older versions even in code
+    // blocks).
     // https://docs.gitlab.com/user/project/quick_actions/
     written: text => text.replace(/^\//gm, ' /'),
     async find(marker) {
       for (let page = 1; page <= MOST_PAGES; page++) {
         const list = objects(await call('GET', `${notes()}?per_page=100&page=${page}`))
-        for (const one of list)
-          if (textOf(one, 'body').startsWith(marker) && (await isOurs(one['author'], true)))
-            return { id: textOf(one, 'id'), body: textOf(one, 'body') }
+        for (const note of list)
+          if (textOf(note, 'body').startsWith(marker) && (await isOurs(note['author'], true)))
+            return { id: textOf(note, 'id'), body: textOf(note, 'body') }
         if (list.length === 0) return undefined
       }
       return undefined

@@ -5,7 +5,7 @@ import type { Forge, Job } from './forge.ts'
 import { gitea, github, isPullFromFork, pushedSha } from './github.ts'
 import { gitlab } from './gitlab.ts'
 
-/** The forge a job runs at, by the variables it sets. @throws Quit when there is none, or something it needs is missing */
+/** Detects the CI service from environment variables and returns its client. Throws if none is recognized. */
 export function forgeOf(job: Job): Forge {
   const { env } = job
   if (isSet(env, 'GITEA_ACTIONS') || isSet(env, 'FORGEJO_ACTIONS')) return gitea(job)
@@ -21,7 +21,7 @@ export function forgeOf(job: Job): Forge {
 }
 
 /**
- * Azure Pipelines also builds what lies at other forges, and names all alike.
+ * Picks the client for an Azure Pipelines job, whose repository may be on GitHub, Bitbucket or Azure DevOps.
  * @see https://learn.microsoft.com/en-us/azure/devops/pipelines/build/variables
  */
 function ofPipeline({ env, clock }: Job): Forge {
@@ -30,7 +30,7 @@ function ofPipeline({ env, clock }: Job): Forge {
   const name = env['BUILD_REPOSITORY_NAME'] ?? ''
   const provider = env['BUILD_REPOSITORY_PROVIDER']?.toLowerCase() ?? ''
   if (provider.startsWith('github')) {
-    // An Enterprise server has its API below its own address.
+    // GitHub Enterprise Server serves its API under /api/v3 on its own host.
     const address = env['BUILD_REPOSITORY_URI'] ?? ''
     const own =
       provider === 'github' || !URL.canParse(address)
@@ -51,7 +51,7 @@ function ofPipeline({ env, clock }: Job): Forge {
   return azure({ env, clock })
 }
 
-/** The commit that a person pushed, where the job says so: of a pull request many forges check out a merge that nobody pushed. */
+/** Returns the commit that the author pushed, rather than the temporary merge commit that many CI services check out. */
 export function commitOf(env: NodeJS.ProcessEnv): string | undefined {
   const sha = isSet(env, 'GITHUB_ACTIONS')
     ? pushedSha(env)
@@ -61,7 +61,7 @@ export function commitOf(env: NodeJS.ProcessEnv): string | undefined {
   return sha !== undefined && /^[0-9a-f]{7,64}$/.test(sha) ? sha : undefined
 }
 
-/** Whether what is to be merged lies in another repository: forges give such a job no secrets, so perhaps no token. */
+/** True if the pull request comes from a fork. Such jobs get no secrets and may have no token. */
 export function isFromFork(env: NodeJS.ProcessEnv): boolean {
   const { CI_MERGE_REQUEST_PROJECT_ID: target, CI_MERGE_REQUEST_SOURCE_PROJECT_ID: source } = env
   if (isSet(env, 'GITHUB_ACTIONS')) return isPullFromFork(env)

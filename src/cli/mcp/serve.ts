@@ -11,11 +11,11 @@ import { packageVersion } from '../../workflow/terminal/package.ts'
 import { nameOf, verbTable } from '../verbTable.ts'
 import { type Given, type Tool, tools } from './tools.ts'
 
-/** A playbook that assistants may ask about, as it was when the server was started. */
+/** A playbook that the MCP server exposes, as it was when the server started. */
 export interface Served {
   readonly file: string
   readonly path: string
-  /** Of what it means: a comment does not change it. */
+  /** Hash of the resolved playbook. Editing comments does not change it. */
   readonly digest: string
 }
 
@@ -25,9 +25,9 @@ interface Answer {
   readonly isError?: true
 }
 
-/** Answers one assistant until it goes. */
+/** Serves MCP requests until the client disconnects. */
 export async function serve(served: readonly Served[], io: Io, transport: Transport): Promise<void> {
-  // Its own way to add tools wants their arguments described a second time, in zod.
+  // Use the low-level server, because the high-level tool API would need every schema repeated in zod.
   const { server } = new McpServer(
     { name: 'runbook', version: packageVersion() },
     {
@@ -68,12 +68,12 @@ async function answer(
   served: readonly Served[],
   io: Io,
 ): Promise<Answer> {
-  let said = ''
-  const say = (text: string): void => void (said += text)
-  const mute: Io = {
+  let output = ''
+  const write = (text: string): void => void (output += text)
+  const capturingIo: Io = {
     ...io,
-    out: say,
-    err: say,
+    out: write,
+    err: write,
     outPaint: noPaint,
     errPaint: noPaint,
     coloured: { out: false, err: false },
@@ -84,17 +84,17 @@ async function answer(
   }
   let code: number = exits.ok
   try {
-    const tool = tools.find(one => one.name === name)
+    const tool = tools.find(candidate => candidate.name === name)
     if (!tool) throw refused(name)
-    code = await tool.answer(checked(tool, args, served), withoutPager(mute))
+    code = await tool.answer(checked(tool, args, served), withoutPager(capturingIo))
   } catch (error) {
     code = error instanceof Quit ? exits[error.exit] : exits.bug
     const help = error instanceof Quit && error.help !== undefined ? `\n  = help: ${error.help}` : ''
-    say(
-      `${said === '' || said.endsWith('\n') ? '' : '\n'}${error instanceof Error ? error.message : String(error)}${help}\n`,
+    write(
+      `${output === '' || output.endsWith('\n') ? '' : '\n'}${error instanceof Error ? error.message : String(error)}${help}\n`,
     )
   }
-  const text = harmless(maskAllMet(withValues(said)))
+  const text = harmless(maskAllMet(withValues(output)))
   const isFailure = code !== exits.ok && code !== exits.unsteady && code !== exits.lost
   return { content: [{ type: 'text', text }], ...(isFailure && { isError: true }) }
 }
@@ -111,10 +111,10 @@ function refused(name: string): Quit {
         `this server only looks, so there is no ${name}`,
         `plan the change here; a person then types runbook ${name}`,
       )
-    : new Quit('usage', `there is no tool '${name}'`, tools.map(one => one.name).join(', '))
+    : new Quit('usage', `there is no tool '${name}'`, tools.map(tool => tool.name).join(', '))
 }
 
-/** @throws Quit where something is missing, too much, or no text, or the playbook is none of those that are served */
+/** Validates a tool's arguments, and checks that the requested playbook is one that the server exposes. */
 function checked(
   { name, takes, needs = [] }: Tool,
   args: { readonly [key: string]: unknown },
@@ -138,12 +138,15 @@ function checked(
   return given
 }
 
-/** Whoever can change a playbook could have its hosts run questions of his own. @throws Quit when it is not the one that was named at the start */
+/**
+ * Rejects a playbook that changed after the server started, because an edited playbook could run arbitrary commands on
+ * the hosts.
+ */
 function requireServed(
   { path, digest }: { readonly path: string; readonly digest: string },
   served: readonly Served[],
 ): void {
-  const known = served.find(one => one.path === path)
+  const known = served.find(playbook => playbook.path === path)
   if (known?.digest === digest) return
   throw new Quit(
     'refused',

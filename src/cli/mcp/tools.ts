@@ -15,14 +15,14 @@ import { plan } from '../verbs/plan.ts'
 import { status } from '../verbs/status.ts'
 import { validate } from '../verbs/validate.ts'
 
-/** What an assistant gave; only texts, and none that the tool does not name. */
+/** String arguments of a tool call, by name. */
 export type Given = { readonly [name: string]: string }
 
-/** One thing that an assistant may ask for. All of them only look. */
+/** A read-only tool that the MCP server offers. */
 export interface Tool {
   readonly name: string
   readonly does: string
-  /** What it takes, each a text. */
+  /** Descriptions of the tool's string parameters, by name. */
   readonly takes: { readonly [name: string]: string }
   readonly needs?: readonly string[]
   readonly answer: (given: Given, io: Io) => Promise<number> | number
@@ -36,7 +36,7 @@ const drillsDir = '.runbook/drills'
 export const tools: readonly Tool[] = [
   {
     name: 'validate',
-    does: 'Everything that is wrong with a playbook, each with its place, reason and way out',
+    does: 'Lists all problems in a playbook, each with its location, cause and fix',
     takes: { playbook: PLAYBOOK, text: TEXT },
     async answer({ playbook, text }, io) {
       if (text === undefined) return validate({ file: playbook ?? '', json: false }, io)
@@ -47,7 +47,7 @@ export const tools: readonly Tool[] = [
   },
   {
     name: 'plan',
-    does: 'What `runbook apply` would do now. The hosts of a playbook are only read; a text is planned for bare hosts',
+    does: 'Shows what `runbook apply` would do now, without changing any host. A playbook passed as text is planned for empty hosts',
     takes: { playbook: PLAYBOOK, text: TEXT },
     async answer({ playbook, text }, io) {
       if (text === undefined)
@@ -71,21 +71,21 @@ export const tools: readonly Tool[] = [
   },
   {
     name: 'status',
-    does: 'How a cluster is now: health, versions, majorities, ends of certificates and support, differences from its playbook',
+    does: 'Shows the current state of a cluster: health, versions, quorums, certificate expiry, end of support, and drift from the playbook',
     takes: { playbook: PLAYBOOK },
     needs: ['playbook'],
     answer: ({ playbook = '' }, io) => status({ file: playbook, json: false, withoutPush: true }, io),
   },
   {
     name: 'explain',
-    does: 'The page of a finding (RB0312), a kind of step (dtr.join) or a fact (docker.node)',
+    does: 'Shows the documentation of a finding code (RB0312), a step kind (dtr.join) or a fact (docker.node)',
     takes: { what: 'Code, kind or fact' },
     needs: ['what'],
     answer: ({ what = '' }, io) => explain({ what }, io),
   },
   {
     name: 'runs',
-    does: 'The runs of this folder, or those that the hosts of a playbook remember: outcome and number of changes',
+    does: 'Lists past runs with their outcome and number of changes, from the local folder or from the audit logs on the hosts of a playbook',
     takes: { playbook: PLAYBOOK },
     answer: ({ playbook }, io) =>
       history({ ...(playbook !== undefined && { file: playbook }), runsDir: RUNS_DIR, json: false }, io),

@@ -14,20 +14,20 @@ interface AbandonArgs {
   readonly yes: boolean
 }
 
-/** Gives a run up that is not at work any more. What it did stays; what it left running on hosts goes on. */
+/** Abandons a stopped run and releases its locks. Changes are not undone, and commands still running on hosts continue. */
 export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
   const kept = keptRun(resolve(io.cwd, args.runsDir), args.run)
   const { at, origin, plan } = kept
   rememberValues(origin.playbook, origin.named, origin.set)
   if (!args.yes) {
-    const given = await io.question(`Give up run ${at.id}? Nothing it did is undone. [y/N] `)
-    if (!/^y(es)?$/i.test(given.trim())) throw new Quit('unanswered', 'not agreed to; nothing was changed')
+    const answer = await io.question(`Give up run ${at.id}? Nothing it did is undone. [y/N] `)
+    if (!/^y(es)?$/i.test(answer.trim())) throw new Quit('unanswered', 'not agreed to; nothing was changed')
   }
-  const { freed, untold } = await releaseRun(kept, 'abandoned', io)
+  const { freed, untold: unreachable } = await releaseRun(kept, 'abandoned', io)
   giveUp(at)
-  if (untold.length === 0) discardRun(at)
+  if (unreachable.length === 0) discardRun(at)
   io.out(`${at.id} is given up; ${freed === 1 ? '1 host it held is' : `${freed} hosts it held are`} free\n`)
-  for (const lost of untold) io.err(`${lost.host} could not be told\n`)
+  for (const failure of unreachable) io.err(`${failure.host} could not be told\n`)
   io.err(`next: runbook plan ${quote(origin.named)}${origin.by === undefined ? said(flagsOf(plan)) : ''}\n`)
-  return untold.length > 0 ? exits.unreachable : exits.ok
+  return unreachable.length > 0 ? exits.unreachable : exits.ok
 }

@@ -18,8 +18,8 @@ export interface AbortArgs {
 }
 
 /**
- * Ends commands of a run that are at work on their hosts, whether or not their controller still lives. Nothing is undone. How far they got
- * nobody knows, so their steps are in doubt.
+ * Kills the commands that a run is executing on its hosts. Nothing is undone, and the affected steps are left with an
+ * unknown outcome.
  */
 export async function abort(args: AbortArgs, io: Io): Promise<number> {
   const kept = keptRun(resolve(io.cwd, args.runsDir), args.run)
@@ -36,32 +36,32 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
   }
   for (const { step, host, shown } of chosen) io.err(`${clean(`${step.id} on ${host}: ${shown}`)}\n`)
   if (!args.yes) {
-    const given = await io.question(
+    const answer = await io.question(
       'Kill this? How far it got will be in doubt, and nothing is undone. [y/N] ',
     )
-    if (!/^y(es)?$/i.test(given.trim())) throw new Quit('unanswered', 'not agreed to; nothing was changed')
+    if (!/^y(es)?$/i.test(answer.trim())) throw new Quit('unanswered', 'not agreed to; nothing was changed')
   }
   const { world, sessions } = await connectToRunHosts(origin, plan, io)
   let code: number = exits.ok
   try {
-    for (const one of chosen) {
+    for (const command of chosen) {
       const { who, from } = self(io.env)
       const now = new Date(world.clock.now()).toISOString()
       const why = args.reason === undefined ? '' : `: ${args.reason}`
-      const audit = { at: now, who, from, did: 'aborted', run: at.id, step: one.step.id }
-      const said = {
+      const audit = { at: now, who, from, did: 'aborted', run: at.id, step: command.step.id }
+      const record = {
         audit: { ...audit, ...(args.reason !== undefined && { reason: args.reason }) },
         words: `ended by hand (runbook abort) by ${who}@${from} at ${now}${why}`,
       }
       try {
-        const session = await sessions.to(one.host)
-        const end = await abortJob(session, one.job, `${at.id}.abort-${newNonce()}`, said)
+        const session = await sessions.to(command.host)
+        const end = await abortJob(session, command.job, `${at.id}.abort-${newNonce()}`, record)
         if (end === undefined) code = exits.inDoubt
-        io.out(`${one.step.id} on ${one.host}: ${wordsOf(end)}\n`)
+        io.out(`${command.step.id} on ${command.host}: ${wordsOf(end)}\n`)
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
         code = exits.unreachable
-        io.err(`${one.host} could not be told: ${clean(error.message)}\n`)
+        io.err(`${command.host} could not be told: ${clean(error.message)}\n`)
       }
     }
   } finally {
@@ -71,12 +71,12 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
   return code
 }
 
-function wordsOf(end: Awaited<ReturnType<typeof abortJob>>): string {
-  switch (end?.state) {
+function wordsOf(result: Awaited<ReturnType<typeof abortJob>>): string {
+  switch (result?.state) {
     case 'aborted':
       return 'killed with its process group; its step is in doubt'
     case 'ended':
-      return `had ended by itself with exit code ${String(end.code)}; nothing was done`
+      return `had ended by itself with exit code ${String(result.code)}; nothing was done`
     case 'gone':
       return 'is not at work any more and left no exit code; nothing was done'
     case 'unknown':

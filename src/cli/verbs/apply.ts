@@ -18,25 +18,25 @@ import { said } from '../said.ts'
 
 export interface ApplyArgs extends RunArgs {
   readonly file: string
-  /** Also take out what left the playbook. */
+  /** Also removes cluster members that are no longer in the playbook. */
   readonly prune?: boolean
-  /** Hosts and sites to go on without, separated by commas. */
+  /** Comma-separated hosts and sites to skip. */
   readonly without?: string
-  /** Hosts, roles and names of steps, separated by commas: nothing else is done. */
+  /** Comma-separated hosts, roles and step names to restrict the run to. */
   readonly only?: string
-  /** On so many hosts own steps may fail before everything stops. */
+  /** Number of hosts on which user-defined steps may fail before the run stops. */
   readonly mayFail?: number
   readonly yes: boolean
   readonly plan?: string
-  /** A stale plan is shown beside the present one, and the present one asked about. */
+  /** If the saved plan is stale, shows the difference and asks to apply the current plan instead. */
   readonly replan?: boolean
-  /** The branch whose approval rules hold. */
+  /** Git branch to read the approval rules from. */
   readonly approvalsFrom?: string
-  /** Say only what the plan comes to. */
+  /** Prints only the plan's summary instead of every step. */
   readonly brief?: boolean
 }
 
-/** Makes a playbook true: shows the plan, asks, runs it under a journal. */
+/** Shows the plan for a playbook, asks for confirmation and runs it. */
 export async function apply(args: ApplyArgs, io: Io): Promise<number> {
   if (!args.dryRun && !args.yes && !io.interactive) {
     throw new Quit(
@@ -52,15 +52,15 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
   const [without, only] = [args.without ?? kept?.without, args.only ?? kept?.only]
   rememberValues(resolve(io.cwd, playbook), playbook, saved?.set)
   const loaded = await loadValidPlaybook(playbook, io, prune, without, only)
-  const good = tolerating(loaded, args.mayFail ?? saved?.mayFail)
-  // Who asks for a new plan looks at the hosts anew.
+  const validPlaybook = tolerating(loaded, args.mayFail ?? saved?.mayFail)
+  // When replanning, do not require the host keys recorded in the saved plan.
   const pins = args.replan === true ? undefined : saved?.hostKeys
   const paint = args.output === 'json' ? io.errPaint : io.outPaint
   const isReplanned = (now: SavedPlan): boolean =>
     saved !== undefined && args.replan === true && saved.digest !== now.digest
-  const maySilent = [...(good.topology.absent?.nodes ?? []), ...good.without]
+  const maySilent = [...(validPlaybook.topology.absent?.nodes ?? []), ...validPlaybook.without]
   const request: PlanRequest = {
-    playbook: good,
+    playbook: validPlaybook,
     of: products,
     ...(pins && { pins }),
     maySilent,
@@ -76,12 +76,12 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
       return args.yes ? undefined : consent(report, io)
     },
   }
-  // A saved plan, or a chosen part, is run as it is or refused.
+  // A saved plan or an `--only` selection runs exactly as given, without preparatory steps.
   if (saved !== undefined || only !== undefined) return (await planAndRun(request, args, io)).code
   return wakeThenRun(request, args, io)
 }
 
-/** The saved plan was agreed to, this one was not: somebody has to say yes to it, whatever flags say. */
+/** Asks the user to confirm a plan that differs from the saved one, even if `--yes` was given. */
 async function agreeTo(report: PlanReport, io: Io): Promise<void> {
   if (!io.interactive) {
     throw new Quit(

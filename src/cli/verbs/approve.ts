@@ -7,7 +7,7 @@ import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { readSaved, reportOfSaved } from '../../workflow/review/planFile.ts'
 
-/** Signs a saved plan with the person's SSH key. What is signed is its digest, so another plan is not approved by it. */
+/** Signs the hash of a saved plan with the user's SSH key, so that the approval is valid for this plan only. */
 export function approve(
   args: { readonly plan: string; readonly key?: string; readonly as?: string },
   io: Io,

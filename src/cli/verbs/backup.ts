@@ -21,19 +21,19 @@ import type { Io } from '../../workflow/terminal/io.ts'
 export interface BackupArgs extends RunArgs {
   readonly what: 'create' | 'verify' | 'list'
   readonly file: string
-  /** Name of a set: of the new one, or of one that there is. */
+  /** Name of the backup set to create or verify. */
   readonly set?: string
   readonly yes: boolean
   readonly json: boolean
 }
 
-/** Makes a set of backups, reads one back, or says which there are. */
+/** Creates, verifies or lists backup sets. */
 export async function backup(args: BackupArgs, io: Io): Promise<number> {
   if (args.what === 'create') return create(args, io)
   return args.what === 'list' ? list(args, io) : verify(args, io)
 }
 
-/** A set: shown as a plan, agreed to, and made like any other. */
+/** Plans and runs the creation of a backup set, then prunes old sets. */
 async function create(args: BackupArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
@@ -52,10 +52,10 @@ async function create(args: BackupArgs, io: Io): Promise<number> {
       playbook,
       of: productsForSet(playbook, set),
       by: { verb: 'backup', set },
-      // A set of every night does not wait until a worker is mended.
+      // An unreachable worker must not block a nightly backup.
       withoutIdle: true,
-      worded: one =>
-        one.code === 'RB0860' ? { ...one, help: 'the set is whole: it takes nothing from there' } : one,
+      worded: finding =>
+        finding.code === 'RB0860' ? { ...finding, help: 'the set is whole: it takes nothing from there' } : finding,
       agree: report => (args.yes ? undefined : consent(report, io)),
     },
     args,
@@ -67,13 +67,16 @@ async function create(args: BackupArgs, io: Io): Promise<number> {
   return code
 }
 
-/** '20261122T223000Z-1c07': several clusters may keep theirs in one store, and all be told to begin in the same second. */
+/**
+ * Returns a name such as '20261122T223000Z-1c07'. The random suffix avoids collisions between clusters that share a
+ * store.
+ */
 function newName(nowMs: number): string {
   const time = new Date(nowMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, '')
   return `${time}Z-${randomBytes(2).toString('hex')}`
 }
 
-/** What hosts remember of a set of that name would hold already, and the rest be of another time. @throws Quit */
+/** Throws if a backup set with this name exists, since reusing the name would mix old and new archives. */
 async function requireNew(set: string, file: string, io: Io): Promise<void> {
   const { store, sessions } = await openBackups(file, io)
   try {
@@ -94,9 +97,9 @@ function taken(set: string, why: string): Quit {
 async function list(args: BackupArgs, io: Io): Promise<number> {
   const opened = await openBackups(args.file, io)
   try {
-    const all = await orQuit(seenSets(opened.store))
+    const backupSets = await orQuit(seenSets(opened.store))
     if (args.json) {
-      const sets = all.map(({ name, keptAt, bytes, missing, parts }) => ({
+      const sets = backupSets.map(({ name, keptAt, bytes, missing, parts }) => ({
         set: name,
         complete: missing.length === 0,
         missing,
@@ -112,9 +115,9 @@ async function list(args: BackupArgs, io: Io): Promise<number> {
       )
       return exits.ok
     }
-    if (all.length === 0) io.out(`no set in ${showStore(opened.spec.store)}\n`)
+    if (backupSets.length === 0) io.out(`no set in ${showStore(opened.spec.store)}\n`)
     const { name } = opened.playbook.topology
-    for (const one of all) io.out(line(one, name, opened.spec.maxAgeSeconds, io))
+    for (const backupSet of backupSets) io.out(line(backupSet, name, opened.spec.maxAgeSeconds, io))
     return exits.ok
   } finally {
     await opened.sessions.closeAll()
@@ -135,9 +138,9 @@ function line(
       : ageSeconds !== undefined && ageSeconds > maxAgeSeconds
         ? 'complete, and older than backup.maxAgeHours'
         : 'complete'
-  const of = set === undefined || set.cluster === cluster ? '' : `, of ${clean(set.cluster)}`
-  const what = set === undefined ? '' : ` ${set.parts.join(' ')}${of}`
-  return `${name}  ${age}  ${sizeText(bytes)} ${what}\n  ${state}\n`
+  const clusterNote = set === undefined || set.cluster === cluster ? '' : `, of ${clean(set.cluster)}`
+  const contents = set === undefined ? '' : ` ${set.parts.join(' ')}${clusterNote}`
+  return `${name}  ${age}  ${sizeText(bytes)} ${contents}\n  ${state}\n`
 }
 
 function ageText(seconds: number): string {
@@ -149,21 +152,21 @@ function ageText(seconds: number): string {
 async function verify(args: BackupArgs, io: Io): Promise<number> {
   const opened = await openBackups(args.file, io)
   try {
-    const seen = await orQuit(chosenSet(opened, args.set))
-    const wrong = await orQuit(
-      wrongWith(opened, seen, text => {
+    const backupSet = await orQuit(chosenSet(opened, args.set))
+    const problems = await orQuit(
+      wrongWith(opened, backupSet, text => {
         io.err(`${text}\n`)
       }),
     )
     if (args.json)
       io.out(
-        `${JSON.stringify({ format: 'runbook.backup-verify/1', set: seen.name, good: wrong.length === 0, wrong })}\n`,
+        `${JSON.stringify({ format: 'runbook.backup-verify/1', set: backupSet.name, good: problems.length === 0, wrong: problems })}\n`,
       )
-    else if (wrong.length === 0) io.out(`set ${seen.name} is complete, and what must be in it is in it\n`)
-    if (wrong.length === 0) return exits.ok
+    else if (problems.length === 0) io.out(`set ${backupSet.name} is complete, and what must be in it is in it\n`)
+    if (problems.length === 0) return exits.ok
     throw new Quit(
       'refused',
-      `set ${seen.name} is refused\n${wrong.map(one => `  ${one}`).join('\n')}`,
+      `set ${backupSet.name} is refused\n${problems.map(problem => `  ${problem}`).join('\n')}`,
       `take another: runbook backup create ${args.file}`,
     )
   } finally {

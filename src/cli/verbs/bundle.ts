@@ -16,15 +16,15 @@ import type { Io } from '../../workflow/terminal/io.ts'
 
 export interface BundleArgs {
   readonly file: string
-  /** The folder. Absent: the playbook's own, else `bundle` beside it. */
+  /** Output folder. Defaults to the playbook's `bundle` setting, or `bundle` next to the playbook. */
   readonly out?: string
-  /** The playbook that the hosts are as left by: all versions on the way from there are fetched too. */
+  /** Playbook that describes the hosts' current state. All intermediate upgrade versions are downloaded too. */
   readonly after?: string
-  /** A snapshot that says the same. */
+  /** Snapshot that describes the hosts' current state, as an alternative to `after`. */
   readonly from?: string
 }
 
-/** Makes the folder that hosts without internet are installed and upgraded from. No host is contacted. */
+/** Builds an offline bundle for installing and upgrading hosts without internet access. Contacts no host. */
 export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   if (args.after !== undefined && args.from !== undefined)
     throw new Quit('usage', '--after and --from both say what is there', 'leave one of them out')
@@ -64,7 +64,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   return exits.ok
 }
 
-/** What stands before, where somebody said it. */
+/** Returns the facts about the hosts' current state, if `--from` or `--after` was given. */
 async function seen(playbook: ValidPlaybook, { after, from }: BundleArgs, io: Io): Promise<readonly Facts[]> {
   if (from !== undefined) return [surveyOf(playbook.topology, playbook.digest, readSnapshot(from, io)).facts]
   if (after === undefined) return []
@@ -72,7 +72,7 @@ async function seen(playbook: ValidPlaybook, { after, from }: BundleArgs, io: Io
   return [(await surveySimulated(playbook, estate)).facts]
 }
 
-/** What it is to be made of cannot depend on what is in it. */
+/** Removes the playbook's `bundle` setting, so that an existing bundle does not influence what is downloaded. */
 function withoutBundle(playbook: ValidPlaybook): ValidPlaybook {
   const { bundle: _bundle, ...topology } = playbook.topology
   return { ...playbook, topology }

@@ -21,22 +21,22 @@ export const thresholds = ['error', 'irreversible', 'interrupts', 'changes'] as 
 export interface CiArgs {
   readonly what: (typeof ciDeeds)[number]
   readonly plan: string
-  /** The saved plan of the previous push. */
+  /** Saved plan of the previous push, for comparison. */
   readonly previous?: string
-  /** The saved plan of the base branch: what it would change too is drift and no part of this change. */
+  /** Saved plan of the base branch. Steps that appear in both plans are reported as drift. */
   readonly base?: string
   readonly failOn: (typeof thresholds)[number]
-  /** Address of the whole plan, for where it does not fit. */
+  /** URL of the full plan, shown when the plan has to be truncated. */
   readonly link?: string
 }
 
-/** Below 1 MiB, over which GitHub drops a summary as a whole. */
+/** Size limit for the job summary. GitHub discards summaries larger than 1 MiB. */
 const SUMMARY_BYTES = 900 * 1024
-/** GitHub refuses a check with a summary above 65,535 bytes, though its documentation says characters. */
+/** GitHub rejects check summaries above 65,535 bytes, although its documentation says characters. */
 const CHECK_BYTES = 60_000
 const MOST_ANNOTATIONS = 10
 
-/** Writes a plan where the reviewers of a pull request are. Needs no host. */
+/** Publishes a saved plan as a pull request comment, job summary or check. Contacts no host. */
 export async function ci(args: CiArgs, io: Io): Promise<number> {
   const saved = readSaved(args.plan, io)
   if (args.what === 'comment') return comment(args, saved, io)
@@ -48,7 +48,7 @@ async function comment(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> 
   try {
     return await keepComment(args, saved, io)
   } catch (error) {
-    // A missing token is a mistake, except where the forge gives none.
+    // A missing token is an error, except in pull requests from forks, which never get one.
     if (!(error instanceof NotAllowed) || (error.exit === 'usage' && !isFromFork(io.env))) throw error
     leaveOut('comment', error, io)
     return exits.ok
@@ -57,20 +57,20 @@ async function comment(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> 
 
 async function keepComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
   if (io.env['GITHUB_EVENT_NAME'] === 'merge_group') {
-    io.err('a merge queue has no comments: the pull request has one\n')
+    io.err('no comment was posted: this job runs in a merge queue, and the plan is already on the pull request\n')
     return exits.ok
   }
   const forge = forgeOf(io)
   const report = reportOfSaved(saved)
   const marked = (named: typeof identifier): string => {
-    const of = (name: string): string => named(name, name.replace(/[^\w./-]/g, '_'))
-    const id = `runbook:plan v1 file=${of(saved.playbook)} env=${of(saved.plan.name)}`
+    const encode = (name: string): string => named(name, name.replace(/[^\w./-]/g, '_'))
+    const id = `runbook:plan v1 file=${encode(saved.playbook)} env=${encode(saved.plan.name)}`
     return forge.html ? `<!-- ${id} -->` : `[//]: # (${id})`
   }
   const marker = marked(identifier)
-  // Markers had no digests once: such a comment is taken over.
-  const before = marked((_, form) => form)
-  const found = (await forge.find(marker)) ?? (before === marker ? undefined : await forge.find(before))
+  // Also look for the marker format of older releases, which had no hash suffix.
+  const legacyMarker = marked((_, form) => form)
+  const found = (await forge.find(marker)) ?? (legacyMarker === marker ? undefined : await forge.find(legacyMarker))
   const { run, depend } = counts(report.outlooks)
   if (run + depend === 0 && found === undefined) {
     io.err('nothing changes, so nothing was said\n')
@@ -85,7 +85,7 @@ async function keepComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<numb
   return exits.ok
 }
 
-/** Where nobody knows whether the comment came through, it is looked for before it is sent again: two would stay for good. */
+/** Posts a comment. If the outcome is unknown, checks whether the comment exists before retrying, to avoid a duplicate. */
 async function create(forge: Forge, marker: string, body: string): Promise<void> {
   try {
     await forge.create(body)
@@ -95,7 +95,7 @@ async function create(forge: Forge, marker: string, body: string): Promise<void>
   }
 }
 
-/** Says what is not written because the job's token may not: the plan is as good without it. */
+/** Prints a notice that the comment or check was skipped because the job's token lacks permission. */
 function leaveOut(what: string, { message }: NotAllowed, io: Io): void {
   const text = `no ${what} was written, which this job may not do: ${message}`
   if (io.env['GITHUB_ACTIONS'] === 'true') io.out(`::notice title=runbook::${data(text)}\n`)
@@ -139,12 +139,12 @@ async function check(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
     summary: fitted(report, optionsOf(args, saved, io), CHECK_BYTES, bytesOf),
     annotations: annotations(report, saved.playbook, saved.places)
       .slice(0, MOST_ANNOTATIONS)
-      .map(one => ({
-        file: one.file,
-        line: one.line,
-        severity: one.severity,
-        message: one.message,
-        title: one.code,
+      .map(annotation => ({
+        file: annotation.file,
+        line: annotation.line,
+        severity: annotation.severity,
+        message: annotation.message,
+        title: annotation.code,
       })),
   }
   try {
@@ -172,24 +172,24 @@ function optionsOf(args: CiArgs, saved: SavedPlan, io: Io): Omit<MarkdownOptions
   }
 }
 
-/** Steps that move without this change too: the hosts are not what the base branch says. */
+/** Returns the steps that the base branch would run too. These are caused by drift, not by the pull request. */
 function driftOf(saved: SavedPlan, base: SavedPlan): readonly StepId[] {
-  const there = new Map(movingSteps(reportOfSaved(base)).map(step => [step.id, digest(step)]))
+  const baseDigests = new Map(movingSteps(reportOfSaved(base)).map(step => [step.id, digest(step)]))
   return movingSteps(reportOfSaved(saved))
-    .filter(step => there.get(step.id) === digest(step))
+    .filter(step => baseDigests.get(step.id) === digest(step))
     .map(step => step.id)
 }
 
-/** GitHub and Gitea take annotations from what a job prints; ten of a kind, so the worst ten and how many more there are. */
-function workflowCommands(all: readonly Annotation[]): string {
-  const left = all.length - MOST_ANNOTATIONS
+/** Formats annotations as GitHub workflow commands. GitHub shows only ten, so the rest are counted in a notice. */
+function workflowCommands(entries: readonly Annotation[]): string {
+  const omitted = entries.length - MOST_ANNOTATIONS
   return [
-    ...all.slice(0, MOST_ANNOTATIONS).map(one => {
-      const kind = one.severity === 'note' ? 'notice' : one.severity
-      const at = `file=${property(one.file)},line=${one.line},col=${one.column},title=${property(one.code)}`
-      return `::${kind} ${at}::${data(one.message)}\n`
+    ...entries.slice(0, MOST_ANNOTATIONS).map(entry => {
+      const kind = entry.severity === 'note' ? 'notice' : entry.severity
+      const location = `file=${property(entry.file)},line=${entry.line},col=${entry.column},title=${property(entry.code)}`
+      return `::${kind} ${location}::${data(entry.message)}\n`
     }),
-    ...(left > 0 ? [`::notice title=runbook::${left} more in the job summary\n`] : []),
+    ...(omitted > 0 ? [`::notice title=runbook::${omitted} more in the job summary\n`] : []),
   ].join('')
 }
 
@@ -203,7 +203,7 @@ function property(text: string): string {
   return data(text).replaceAll(':', '%3A').replaceAll(',', '%2C')
 }
 
-/** Where HTML is shown as text, headings take the place of what opens and closes. */
+/** Replaces `<details>` blocks with bold headings for services that do not render HTML. */
 function plain(text: string, html: boolean): string {
   if (html) return text
   return text

@@ -11,8 +11,8 @@ export interface CollectArgs extends RunArgs {
 }
 
 /**
- * Collects the garbage of the open registry: shows the plan, asks, runs it under a journal. Where that fails, members take pushes again
- * at once: nobody may be there to see that they refuse them.
+ * Runs garbage collection on the open-source registry. A failed run is rolled back automatically, so that an unattended
+ * run does not leave the registry read-only.
  */
 export async function collect(args: CollectArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
@@ -25,7 +25,7 @@ export async function collect(args: CollectArgs, io: Io): Promise<number> {
     )
   if (playbook.topology.registry.mirrorOf !== undefined)
     throw new Quit('usage', 'a mirror deletes its copies by itself, a week after they came')
-  // All members have to answer: one that is not asked may go on taking pushes, and lose them.
+  // All registry hosts must be reachable, because a skipped host could accept pushes during collection and lose them.
   const { code } = await planAndRun(
     {
       playbook,

@@ -5,8 +5,8 @@ import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
 /**
- * Each calls runbook again with the command line in RUNBOOK_COMPLETE and gets a word a line with what it means, behind a tab. '*.yml' stands
- * for files that end so, '*' for any: listing them is left to the shell, which knows about ~ and blanks.
+ * Shell completion scripts. Each script calls runbook with the command line in RUNBOOK_COMPLETE and reads one
+ * "word<TAB>description" per line. Patterns such as '*.yml' are expanded by the shell.
  */
 const scripts = {
   bash: `# runbook in bash: eval "$(runbook completion bash)"
@@ -58,7 +58,7 @@ complete -c runbook -f -k -a '(__runbook_complete)'
 `,
 } as const
 
-/** Prints what a shell needs to complete command lines; called by that, the words that may come next. */
+/** Prints the completion script for a shell or, when called by that script, the completion candidates. */
 export function completion(args: { readonly shell: keyof typeof scripts }, io: Io): number {
   const { RUNBOOK_COMPLETE: line } = io.env
   if (line === undefined) {
@@ -71,7 +71,7 @@ export function completion(args: { readonly shell: keyof typeof scripts }, io: I
   return exits.ok
 }
 
-/** As `freshFolder` of workflow/runs/runFolder.ts names them. Whether they can be read is for the command to say. */
+/** Lists the run or drill ids in a folder, recognized by their timestamp prefix. */
 function idsIn(folder: string): readonly string[] {
   try {
     return readdirSync(folder)

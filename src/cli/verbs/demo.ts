@@ -21,28 +21,28 @@ interface DemoArgs {
   readonly keep?: string
 }
 
-/** So many pretended seconds go by in a real one. */
+/** Number of simulated seconds per real second. */
 const FASTER = 40
 const file = 'dtr-ha.yml'
 
-/** The whole story on a pretend cluster: real playbook, real SSH on loopback, pretended products. Leaves nothing behind. */
+/** Demonstrates plan, apply, resume and status on a simulated cluster, using real SSH on the loopback interface. */
 export async function demo(args: DemoArgs, io: Io): Promise<number> {
-  const bornMs = performance.now()
+  const startedMs = performance.now()
   const folder =
     args.keep === undefined ? mkdtempSync(join(tmpdir(), 'runbook-demo-')) : resolve(io.cwd, args.keep)
   const cleanUp = (): void => {
     if (args.keep === undefined) rmSync(folder, { recursive: true, force: true })
   }
-  // Also when it is cut short by Ctrl-C or by a reader that went away.
+  // Clean up after Ctrl-C or a closed output pipe too.
   process.stdout.once('error', () => process.exit())
   process.once('exit', cleanUp).once('SIGINT', () => {
-    // While a run is on, the run takes care of it.
+    // During a run, the run's own signal handler deals with the interrupt.
     if (!isHandledBeside('SIGINT')) process.exit(exits.interrupted)
   })
   mkdirSync(folder, { recursive: true })
   const playbooks = join(packageRoot(), 'playbooks')
   mkdirSync(join(folder, 'files'), { recursive: true })
-  // Their texts only: copies of an installation that cannot be written could not be removed.
+  // Copy contents rather than files: copies from a read-only installation could not be deleted.
   for (const name of [file, ...readdirSync(join(playbooks, 'files')).map(one => join('files', one))])
     writeFileSync(join(folder, name), readFileSync(join(playbooks, name)))
   const { topology } = await loadValidPlaybook(file, { ...io, cwd: folder })
@@ -76,7 +76,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
     expectExit(await status({ file, json: false }, here), exits.ok)
     const where =
       args.keep === undefined ? 'nothing is left behind' : `playbook and journals are in ${folder}`
-    say(`That was ${duration((performance.now() - bornMs) / 1000)} of your time; ${where}`)
+    say(`That was ${duration((performance.now() - startedMs) / 1000)} of your time; ${where}`)
     return exits.ok
   } finally {
     await close()
@@ -84,14 +84,14 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   }
 }
 
-function expectExit(seen: number, wanted: number): void {
-  if (seen === exits.interrupted || seen === exits.terminated)
+function expectExit(actual: number, expected: number): void {
+  if (actual === exits.interrupted || actual === exits.terminated)
     throw new Quit('interrupted', 'the demonstration was stopped')
-  if (seen !== wanted)
-    throw new Error(`the demonstration went another way than its story: exit ${seen}, expected ${wanted}`)
+  if (actual !== expected)
+    throw new Error(`the demonstration went another way than its story: exit ${actual}, expected ${expected}`)
 }
 
-/** The first command that matches is not run but fails, as a bootstrapper that dies does. */
+/** Wraps a connection so that the first matching command fails instead of running. */
 function failOnce(connect: Connect, command: RegExp): Connect {
   let done = false
   return async host => {
@@ -101,10 +101,10 @@ function failOnce(connect: Connect, command: RegExp): Connect {
       exec(line, options) {
         if (done || !command.test(line.argv.join(' '))) return session.exec(line, options)
         done = true
-        const said =
+        const message =
           'FATA[0007] write /var/lib/docker/tmp/x: no space left on device (made up for this demonstration)'
-        options.onLine('err', said)
-        return Promise.resolve({ code: 1, stdout: '', stderr: `${said}\n` })
+        options.onLine('err', message)
+        return Promise.resolve({ code: 1, stdout: '', stderr: `${message}\n` })
       },
     }
   }

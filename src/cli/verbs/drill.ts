@@ -39,22 +39,22 @@ export interface DrillRunArgs {
   readonly lockTimeout?: string
 }
 
-/** Carries a drill out, and writes its report. */
+/** Runs a drill and writes its report. */
 export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
-  const of = await loadValidDrill(args.file, io, args.mode)
-  const { drill, playbook } = of
+  const loaded = await loadValidDrill(args.file, io, args.mode)
+  const { drill, playbook } = loaded
   const answers = readAnswers(args.answers, io)
   const real = isReal(drill)
   if (real) requireTrustedJob(io.env)
   requireAnswers(drill, answers, io, real && drill.require.includes('on-call-acked') ? ['on-call'] : [])
-  if (real && !args.yes) await consent(of, io)
+  if (real && !args.yes) await consent(loaded, io)
   const commit = commitOf(playbook.folder)
   const at = newDrill(
     resolve(io.cwd, args.drillsDir),
     {
       drill,
-      identity: of.identity,
-      file: of.path,
+      identity: loaded.identity,
+      file: loaded.path,
       playbook: playbook.path,
       hosts: playbook.topology.hosts,
       ...(commit !== undefined && { commit }),
@@ -62,7 +62,7 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
     },
     io.clock.now(),
   )
-  return carry(of, at, undefined, args, io)
+  return carry(loaded, at, undefined, args, io)
 }
 
 export interface DrillResumeArgs {
@@ -72,7 +72,7 @@ export interface DrillResumeArgs {
   readonly lockTimeout?: string
 }
 
-/** Goes on with a drill that was stopped or killed, from its journal. */
+/** Resumes a stopped or killed drill from its journal. */
 export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number> {
   const { at, record, past } = keptDrill(resolve(io.cwd, args.drillsDir), args.drill)
   if (args.drill === undefined) requireOne({ at, record }, allDrills(resolve(io.cwd, args.drillsDir), io.err))
@@ -85,7 +85,7 @@ export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number
     throw new Quit(
       'refused',
       `${at.id} was ended early on purpose: it is not gone on with`,
-      // One that was killed meanwhile may not have undone what it broke: that is no loss to recover from.
+      // A drill that was killed while aborting may still have active faults, so suggest undoing them first.
       `${state.ended === undefined || state.faults.length > 0 ? `runbook drill stop ${record.file} undoes what is still on; then ` : ''}runbook recover ${record.playbook} says what is left to repair; runbook drill run ${record.file} begins anew`,
     )
   if (record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop')
@@ -95,69 +95,72 @@ export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number
       `runbook drill run ${record.file} begins anew`,
     )
   rememberValues(record.playbook, record.playbook, record.set)
-  const of = await loadValidDrill(record.file, io, record.drill.mode)
-  if (of.identity.file !== record.identity.file)
+  const loaded = await loadValidDrill(record.file, io, record.drill.mode)
+  if (loaded.identity.file !== record.identity.file)
     throw new Quit(
       'stale',
       `${record.file} was changed since the drill began`,
       `put it back, or runbook drill stop ${record.file}, and begin anew`,
     )
   requireAnswers(
-    { ...of.drill, phases: of.drill.phases.filter(phase => !state.done.has(phase.id)) },
+    { ...loaded.drill, phases: loaded.drill.phases.filter(phase => !state.done.has(phase.id)) },
     readAnswers(args.answers, io),
     io,
   )
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   try {
-    return await carry(of, at, past, args, io)
+    return await carry(loaded, at, past, args, io)
   } catch (error) {
     if (!(error instanceof WentOn)) throw error
     return drillResume({ ...args, drill: at.id }, io)
   }
 }
 
-/** Another process was at the drill while this one waited for its hosts, so what was read of it does not hold any more. */
+/** Thrown if another process continued the drill while this process was waiting for the host locks. */
 class WentOn extends Quit {
   constructor(id: string) {
     super('stale', `${id} was gone on with by another process`, `runbook drill resume ${id}`)
   }
 }
 
-/** @throws Quit when a drill of another cluster is not over either: what goes on breaks hosts, so it is not guessed which is meant */
-function requireOne({ at, record }: Pick<KeptDrill, 'at' | 'record'>, all: readonly KeptDrill[]): void {
-  const others = all.filter(one => {
-    const { ended = 'stopped' } = drillState(one.past.events)
-    return one.record.playbook !== record.playbook && ended === 'stopped'
+/**
+ * Throws if another cluster also has an unfinished drill. Resuming breaks hosts on purpose, so the user must name the
+ * drill.
+ */
+function requireOne({ at, record }: Pick<KeptDrill, 'at' | 'record'>, drills: readonly KeptDrill[]): void {
+  const others = drills.filter(other => {
+    const { ended = 'stopped' } = drillState(other.past.events)
+    return other.record.playbook !== record.playbook && ended === 'stopped'
   })
   if (others.length === 0) return
   throw new Quit(
     'usage',
-    `which drill is meant? ${at.id} is the newest, and of other playbooks not over: ${others.map(one => one.at.id).join(', ')}`,
+    `which drill is meant? ${at.id} is the newest, and of other playbooks not over: ${others.map(other => other.at.id).join(', ')}`,
     'nothing was done; name the one that is meant',
   )
 }
 
-/** @throws Quit 'inDoubt' when its journal cannot be written any more, which undoes no fault */
-async function carry(...[of, at, ...more]: Parameters<typeof carryOut>): Promise<number> {
+/** Runs the drill. If the journal becomes unwritable, reports how to undo the faults that are still active. */
+async function carry(...[loaded, at, ...more]: Parameters<typeof carryOut>): Promise<number> {
   try {
-    return await carryOut(of, at, ...more)
+    return await carryOut(loaded, at, ...more)
   } catch (error) {
     if (!(error instanceof Unwritable)) throw error
-    const help = isReal(of.drill)
-      ? `runbook drill stop ${quote(of.path)} undoes what is on; or make room there, then runbook drill resume ${at.id}`
+    const help = isReal(loaded.drill)
+      ? `runbook drill stop ${quote(loaded.path)} undoes what is on; or make room there, then runbook drill resume ${at.id}`
       : 'make room there, and begin anew'
     throw new Quit('inDoubt', error.message, help)
   }
 }
 
 async function carryOut(
-  of: ValidDrill,
+  loaded: ValidDrill,
   at: DrillFolder,
   before: Past | undefined,
   args: { readonly answers?: string; readonly lockTimeout?: string; readonly drillsDir: string },
   io: Io,
 ): Promise<number> {
-  const { drill } = of
+  const { drill } = loaded
   const journal = openJournal(at.journal, before)
   const past = before?.events ?? []
   const events: Event[] = [...past]
@@ -165,19 +168,19 @@ async function carryOut(
   const interrupt = onInterrupt(
     () =>
       io.err(
-        `stops when what runs now has ended; the faults stay on until \`runbook drill stop ${quote(of.path)}\` or their timers\n`,
+        `stops when what runs now has ended; the faults stay on until \`runbook drill stop ${quote(loaded.path)}\` or their timers\n`,
       ),
     signal => {
       journal.close()
       process.exit(signal === 'SIGTERM' ? exits.terminated : exits.interrupted)
     },
   )
-  // Nobody has to answer first when the drill is to end: its faults wait to be undone.
+  // Cancel open prompts when the drill ends, so that undoing the faults does not wait for an answer.
   const over = new AbortController()
   const ends = AbortSignal.any([interrupt.signal, over.signal])
   const asking: Io = { ...io, question: text => io.question(text, ends) }
   const job = {
-    of,
+    of: loaded,
     id: at.id,
     answers: readAnswers(args.answers, io),
     past,
@@ -213,14 +216,14 @@ async function carryOut(
     if (events.length === 0) discardDrill(at)
   }
   const written = writeReports(at, io)
-  const missed = verdicts(drillFigures(events, drill), drill).filter(one => one.met === false)
+  const missed = verdicts(drillFigures(events, drill), drill).filter(verdict => verdict.met === false)
   io.out(written.summary)
   if (outcome !== 'stopped') io.err(`report: ${written.files.join(' ')}\n`)
-  if (drill.mode !== 'rehearse' && drill.mode !== 'tabletop') io.err(leftOf(at.id, of, outcome, events))
+  if (drill.mode !== 'rehearse' && drill.mode !== 'tabletop') io.err(leftOf(at.id, loaded, outcome, events))
   return exitOf(outcome, missed.length, events, interrupt.stoppedBy())
 }
 
-/** What is still broken, and what to type next. */
+/** Describes the faults that are still active and the commands to run next. */
 export function leftOf(
   id: string,
   { file, playbook }: Pick<ValidDrill, 'file' | 'playbook'>,
@@ -264,10 +267,10 @@ function exitOf(
   return stoppedBy === 'SIGTERM' ? exits.terminated : exits.interrupted
 }
 
-/** @throws Quit unless somebody types the name of the cluster that is to be broken */
+/** Asks the user to confirm the drill by typing the cluster's name. */
 async function consent({ drill, path, playbook }: ValidDrill, io: Io): Promise<void> {
   const faults = drill.phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults : []))
-  const words = faults.map(one => `  ${one.do} on ${one.hosts.join(', ')}`).join('\n')
+  const faultList = faults.map(fault => `  ${fault.do} on ${fault.hosts.join(', ')}`).join('\n')
   const people = drill.phases.filter(phase => asksPeople(phase, drill.mode)).length
   if (!io.interactive)
     throw new Quit(
@@ -276,10 +279,10 @@ async function consent({ drill, path, playbook }: ValidDrill, io: Io): Promise<v
       `runbook drill run ${quote(path)} --yes, or --mode rehearse`,
     )
   io.err(
-    `${drill.title}, on ${playbook.topology.name}, for real:\n${words}\n${people} questions will be asked\n`,
+    `${drill.title}, on ${playbook.topology.name}, for real:\n${faultList}\n${people} questions will be asked\n`,
   )
-  const given = (await io.question(`Type ${playbook.topology.name} to begin: `)).trim()
-  if (given !== playbook.topology.name) throw new Quit('unanswered', 'not agreed to; nothing was done')
+  const answer = (await io.question(`Type ${playbook.topology.name} to begin: `)).trim()
+  if (answer !== playbook.topology.name) throw new Quit('unanswered', 'not agreed to; nothing was done')
 }
 
 function isReal({ mode }: ValidDrill['drill']): boolean {
@@ -287,6 +290,6 @@ function isReal({ mode }: ValidDrill['drill']): boolean {
 }
 
 function commitOf(folder: string): string | undefined {
-  const shown = spawnSync('git', ['rev-parse', 'HEAD'], { cwd: folder, encoding: 'utf8' })
-  return shown.status === 0 ? shown.stdout.trim() : undefined
+  const result = spawnSync('git', ['rev-parse', 'HEAD'], { cwd: folder, encoding: 'utf8' })
+  return result.status === 0 ? result.stdout.trim() : undefined
 }

@@ -18,7 +18,7 @@ interface Place {
   readonly drillsDir: string
 }
 
-/** How far a drill is, and which faults are on as far as its journal knows. */
+/** Prints a drill's progress and the faults that its journal records as active. */
 export function drillStatus(args: Place & { readonly drill?: string }, io: Io): number {
   const { at, record, past } = keptDrill(resolve(io.cwd, args.drillsDir), args.drill)
   const state = drillState(past.events)
@@ -27,21 +27,21 @@ export function drillStatus(args: Place & { readonly drill?: string }, io: Io): 
   for (const { id, title } of record.drill.phases)
     io.out(`  ${state.done.has(id) ? 'done' : 'open'}  ${id}: ${title}\n`)
   for (const { fault, host } of state.faults) io.out(`  fault on: ${fault} on ${host}\n`)
-  // A controller that was killed had no time to say what it broke.
+  // If the process was killed during a fault phase, faults may be active without a journal entry.
   const last = past.events.findLast(({ kind }) => kind === 'phase-started' || kind === 'phase-ended')
-  const isStriking =
+  const isInFaultPhase =
     last?.kind === 'phase-started' &&
     record.drill.phases.some(({ id, kind }) => id === last.phase && kind === 'fault')
-  if (isStriking) io.out(`  fault on: perhaps, ${last.phase} has not come to its end\n`)
-  const isPretended = record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop'
+  if (isInFaultPhase) io.out(`  fault on: perhaps, ${last.phase} has not come to its end\n`)
+  const isSimulated = record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop'
   const isAborted = past.events.some(({ kind }) => kind === 'aborted')
   const mayBeOn = state.ended === undefined || state.ended === 'stopped' || state.faults.length > 0
   const next = [
     ...(isAborted || state.ended === 'done' ? [] : [`runbook drill resume ${at.id}`]),
     ...(mayBeOn ? [`runbook drill stop ${record.file}`] : []),
   ]
-  if (!isPretended) for (const command of next) io.err(`next: ${command}\n`)
-  return state.faults.length > 0 || isStriking ? exits.unsteady : exits.ok
+  if (!isSimulated) for (const command of next) io.err(`next: ${command}\n`)
+  return state.faults.length > 0 || isInFaultPhase ? exits.unsteady : exits.ok
 }
 
 export interface DrillReportArgs extends Place {
@@ -52,7 +52,7 @@ export interface DrillReportArgs extends Place {
   readonly verify?: string
 }
 
-/** The report of a drill in any form, from its journal; signed, or its signature looked at. */
+/** Prints, signs or verifies the report of a drill. */
 export function drillReportVerb(args: DrillReportArgs, io: Io): number {
   const kept = keptDrill(resolve(io.cwd, args.drillsDir), args.drill)
   if (kept.past.events.length === 0)
@@ -78,7 +78,7 @@ export function drillReportVerb(args: DrillReportArgs, io: Io): number {
   return exits.ok
 }
 
-/** Drills here, the newest last, so that a trend can be seen. */
+/** Lists past drills, oldest first, with the trend of their recovery times. */
 export function drillHistory(
   args: Place & { readonly json: boolean; readonly name?: string },
   io: Io,
@@ -98,13 +98,13 @@ export function drillHistory(
     return exits.ok
   }
   const rto = (report: (typeof all)[number], service: string): number | null =>
-    report.figures.services.find(one => one.service === service)?.rtoSeconds ?? null
+    report.figures.services.find(entry => entry.service === service)?.rtoSeconds ?? null
   const rows = all.map(report => {
     const before = all.findLast(
-      one =>
-        one.name === report.name && one.mode === report.mode && one.id < report.id && one.outcome === 'done',
+      other =>
+        other.name === report.name && other.mode === report.mode && other.id < report.id && other.outcome === 'done',
     )
-    const lost = report.figures.losses.reduce((sum, one) => sum + one.lost.length, 0)
+    const lost = report.figures.losses.reduce((sum, loss) => sum + loss.lost.length, 0)
     return [
       report.id,
       report.mode,
@@ -126,7 +126,7 @@ function trend(now: number | null, before: number | null | undefined): string {
   return now > before ? ` (+${time(now - before)})` : ` (-${time(before - now)})`
 }
 
-/** @returns 18 when a drill of a file, or of a folder of them, is overdue: not carried out whole within its cadence, for real or at all */
+/** Checks that each drill was completed within its configured interval. Exits with 18 if any drill is overdue. */
 export async function drillCheck(
   args: Place & { readonly file: string; readonly count?: string },
   io: Io,
@@ -141,7 +141,7 @@ export async function drillCheck(
   if (files.length === 0)
     throw new Quit('usage', `there is no drill in ${args.file}`, 'name a drill, or a folder of them (*.yml)')
   const counted = (args.count ?? 'isolated,live').split(',').map(mode => mode.trim())
-  const unknown = counted.find(mode => !drillModes.some(one => one === mode))
+  const unknown = counted.find(mode => !drillModes.some(known => known === mode))
   if (unknown !== undefined)
     throw new Quit('usage', `--count: there is no mode '${unknown}'`, `modes: ${drillModes.join(', ')}`)
   const drills = allDrills(resolve(io.cwd, args.drillsDir), io.err)

@@ -19,14 +19,14 @@ import { fetchSecrets, secretsIn } from '../../workflow/reach/secrets.ts'
 import { connectWorld } from '../../workflow/reach/connect.ts'
 
 /**
- * The one lever: asks every host of a drill or a playbook for faults that are on, and undoes them. Needs no journal, no lease and no
- * agreement, does nothing else, and may be pulled while the drill runs. What it cannot reach, the timer there undoes.
+ * Emergency stop: undoes all active drill faults on every host. Needs no journal, lock or confirmation, and works while
+ * a drill runs. Faults on unreachable hosts are undone by their own timers.
  */
 export async function drillStop(args: { readonly file: string }, io: Io): Promise<number> {
   const read = loadDrill(resolve(io.cwd, args.file))
   const playbook = read.file === undefined ? args.file : resolve(io.cwd, args.file, '..', read.file.cluster)
-  const good = await loadValidPlaybook(playbook, io)
-  const { topology, folder } = good
+  const validPlaybook = await loadValidPlaybook(playbook, io)
+  const { topology, folder } = validPlaybook
   const secret = await fetchSecrets(secretsIn([topology.hosts]), { env: io.env, folder })
   const world = connectWorld({
     ...{ hosts: topology.hosts, ssh: topology.ssh, folder, secret, io },
@@ -37,17 +37,17 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
   try {
     const refs = usedHosts(topology).map(host => ({ fact: 'drill.faults', host }))
     const { facts, unreachable } = await observe(refs, world, sessions)
-    const on = refs.flatMap(ref => {
-      const seen = facts.get(factKey(ref)) as
+    const activeFaults = refs.flatMap(ref => {
+      const faultStates = facts.get(factKey(ref)) as
         | { readonly [id: string]: { readonly state: string } }
         | null
         | undefined
-      return Object.entries(seen ?? {}).flatMap(([fault, { state }]) =>
+      return Object.entries(faultStates ?? {}).flatMap(([fault, { state }]) =>
         state === 'undone' ? [] : [{ fault, host: ref.host }],
       )
     })
     const silent = refs.filter(ref => !facts.has(factKey(ref))).map(ref => ref.host)
-    const plan = undoPlanOf(good, on, 'stop')
+    const plan = undoPlanOf(validPlaybook, activeFaults, 'stop')
     const run = await execute(plan, world, {
       runId: `stop-${new Date(io.clock.now()).toISOString().replaceAll(/[^0-9]/g, '')}`,
       observed: { facts, refs: asked(plan) },
@@ -57,12 +57,12 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
       sessions,
     })
     const { facts: after } = await observe(
-      unique(on.map(({ host }) => ({ fact: FAULTS, host }))),
+      unique(activeFaults.map(({ host }) => ({ fact: FAULTS, host }))),
       world,
       sessions,
     )
     const off = new Set<string>()
-    for (const { fault, host } of on) {
+    for (const { fault, host } of activeFaults) {
       const done = run.steps.get(`drill.undo@${host}:${fault}`)?.state === 'done'
       if (faultsSeen(after, host)?.[fault]?.off) off.add(host)
       io.out(`${host}: ${fault} ${done ? 'undone' : 'could NOT be undone'}\n`)
@@ -71,7 +71,7 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
       io.out(
         `${[...off].join(', ')}: what was broken there stays off, since a recovery went on without; runbook recover site-rejoin ${quote(playbook)} takes it in again; where that recovery came to nothing: sh /var/lib/runbook/faults/ID/back\n`,
       )
-    if (on.length === 0 && silent.length < refs.length)
+    if (activeFaults.length === 0 && silent.length < refs.length)
       io.out(silent.length === 0 ? 'no fault is on\n' : 'no fault is on where a host answered\n')
     for (const host of silent) {
       const why = unreachable.get(host)

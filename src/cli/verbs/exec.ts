@@ -19,12 +19,12 @@ import { secondsOf } from '../../workflow/terminal/seconds.ts'
 import { connectWorld } from '../../workflow/reach/connect.ts'
 
 export interface ExecArgs {
-  /** Roles and hosts, separated by commas; 'all'. */
+  /** Comma-separated roles and hosts, or 'all'. */
   readonly where: string
-  /** What stands behind `--`. */
+  /** The command to run, taken from the arguments after `--`. */
   readonly '--'?: readonly string[]
   readonly playbook: string
-  /** It changes something: the hosts are held meanwhile. */
+  /** True if the command changes something, so the hosts must be locked while it runs. */
   readonly write: boolean
   readonly yes: boolean
   readonly json: boolean
@@ -32,13 +32,13 @@ export interface ExecArgs {
   readonly lockTimeout?: string
 }
 
-/** How it ended on one host. */
+/** Result of the command on one host. */
 type Ended = Exit | Unreachable
 
 /**
- * Runs one command on the hosts of a role. Without `--write` it is taken for a look: nobody is kept off, nothing is taken up again, and
- * whether it really changes nothing is the word of who typed it. With `--write` the hosts are held as for an apply.
- * @returns the highest exit code; 11 when a host could not be asked, 17 when nobody saw how it ended
+ * Runs a command on the selected hosts. The hosts are locked only with `--write`; otherwise the command is trusted to
+ * be read-only.
+ * @returns the highest exit code, 11 if a host was unreachable, or 17 if an outcome is unknown
  */
 export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const command = args['--'] ?? []
@@ -83,10 +83,10 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   }
 }
 
-/** The hosts that are meant, in the playbook's order. @throws Quit for a word that is neither role nor host */
+/** Expands comma-separated roles and hosts into host names. Throws for an unknown name. */
 function chosen(where: string, { hosts, roles }: Topology): readonly HostName[] {
   const words = where.split(',').filter(word => word !== '')
-  const meant = new Set<HostName>()
+  const selected = new Set<HostName>()
   for (const word of words) {
     const found = word === 'all' ? Object.keys(hosts) : hosts[word] ? [word] : roles[word]
     if (found === undefined || found.length === 0) {
@@ -98,27 +98,27 @@ function chosen(where: string, { hosts, roles }: Topology): readonly HostName[] 
         near === undefined ? `one of ${known.join(', ')}` : `did you mean ${near}?`,
       )
     }
-    for (const host of found) meant.add(host)
+    for (const host of found) selected.add(host)
   }
-  if (meant.size === 0) throw new Quit('usage', 'no host was named', 'a role, a host, or all')
-  return Object.keys(hosts).filter(host => meant.has(host))
+  if (selected.size === 0) throw new Quit('usage', 'no host was named', 'a role, a host, or all')
+  return Object.keys(hosts).filter(host => selected.has(host))
 }
 
-/** Whatever secrets the playbook names and can be read without asking anybody: none of them may be shown. */
+/** Registers all secrets that can be read without prompting, so that they are redacted from the output. */
 async function maskAll(topology: Topology, { redact }: World, folder: string, io: Io): Promise<void> {
-  for (const reference of secretsIn([topology]).filter(one => /^(env|file|age):/.test(one))) {
+  for (const reference of secretsIn([topology]).filter(name => /^(env|file|age):/.test(name))) {
     try {
       redact.add((await fetchSecrets([reference], { env: io.env, folder }))(reference))
     } catch (error) {
-      // What is not there cannot be shown.
+      // Ignore unreadable secrets, which cannot be redacted anyway.
       if (!(error instanceof Quit)) throw error
     }
   }
 }
 
 async function consent(line: string, hosts: readonly HostName[], io: Io): Promise<void> {
-  const given = (await io.question(`Run ${line}\non ${hosts.join(', ')}? [y/N] `)).trim()
-  if (!/^y(es)?$/i.test(given)) throw new Quit('unanswered', 'not agreed to; nothing was changed')
+  const answer = (await io.question(`Run ${line}\non ${hosts.join(', ')}? [y/N] `)).trim()
+  if (!/^y(es)?$/i.test(answer)) throw new Quit('unanswered', 'not agreed to; nothing was changed')
 }
 
 type Results = ReadonlyMap<HostName, Ended>
@@ -126,23 +126,23 @@ type Results = ReadonlyMap<HostName, Ended>
 async function onEach(
   hosts: readonly HostName[],
   sessions: Sessions,
-  act: (host: HostName, session: Awaited<ReturnType<Sessions['to']>>) => Promise<Exit | undefined>,
+  run: (host: HostName, session: Awaited<ReturnType<Sessions['to']>>) => Promise<Exit | undefined>,
 ): Promise<Results> {
   const unknown: Exit = { code: undefined, stdout: '', stderr: '' }
-  const ended = await Promise.all(
+  const results = await Promise.all(
     hosts.map(async (host): Promise<[HostName, Ended]> => {
       try {
-        return [host, (await act(host, await sessions.to(host))) ?? unknown]
+        return [host, (await run(host, await sessions.to(host))) ?? unknown]
       } catch (error) {
         if (error instanceof Unreachable) return [host, error]
         throw error
       }
     }),
   )
-  return new Map(ended)
+  return new Map(results)
 }
 
-/** As questions are put: no job, no lease. */
+/** Runs the command as a read-only probe, without a lock or a job record on the host. */
 function look(
   argv: readonly string[],
   hosts: readonly HostName[],
@@ -156,7 +156,7 @@ function look(
   )
 }
 
-/** As effects are: a named job that a lost connection does not end, begun only while the host is ours. */
+/** Runs the command as a named job, which survives a lost connection. */
 function change(
   argv: readonly string[],
   hosts: readonly HostName[],
@@ -185,18 +185,18 @@ async function held(
     steps: [],
   }
   const lockTimeoutSeconds = secondsOf(lockTimeout ?? '0s', '--lock-timeout')
-  const ours = await lockHosts(scope, plan, sessions, { run: id, lockTimeoutSeconds, io })
-  let how = 'failed'
+  const lock = await lockHosts(scope, plan, sessions, { run: id, lockTimeoutSeconds, io })
+  let outcome = 'failed'
   try {
-    const ended = await act(fenced(sessions, ours.lease))
-    how = worst(ended) === exits.ok ? 'ok' : 'failed'
+    const ended = await act(fenced(sessions, lock.lease))
+    outcome = worst(ended) === exits.ok ? 'ok' : 'failed'
     return ended
   } finally {
-    await unlockHosts(ours, 'released', how, io)
+    await unlockHosts(lock, 'released', outcome, io)
   }
 }
 
-/** One line in the audit log of each host, as an apply leaves. A host that cannot write it is told of. */
+/** Appends a line to each host's audit log, and warns about hosts where that fails. */
 async function leaveWord(
   hosts: readonly HostName[],
   ended: Results,
@@ -217,11 +217,11 @@ async function leaveWord(
 ): Promise<void> {
   const { who, from } = self(io.env)
   const at = new Date(Date.now()).toISOString()
-  const untold = await Promise.all(
+  const failures = await Promise.all(
     hosts.map(async host => {
       const end = ended.get(host)
       if (end === undefined || end instanceof Unreachable) return []
-      const said = JSON.stringify({
+      const entry = JSON.stringify({
         at,
         who,
         from,
@@ -231,7 +231,7 @@ async function leaveWord(
         command: line,
         code: end.code ?? null,
       })
-      const argv = ['sh', '-c', auditScript, 'runbook-os-audit', said]
+      const argv = ['sh', '-c', auditScript, 'runbook-os-audit', entry]
       const session = await sessions.to(host)
       const exit = await session.exec(
         { argv, env: {} },
@@ -240,8 +240,8 @@ async function leaveWord(
       return exit.code === 0 ? [] : [host]
     }),
   )
-  const lost = untold.flat()
-  if (lost.length > 0) io.err(`the audit log of ${lost.join(', ')} could not be written\n`)
+  const failedHosts = failures.flat()
+  if (failedHosts.length > 0) io.err(`the audit log of ${failedHosts.join(', ')} could not be written\n`)
 }
 
 function show(ended: Results, line: string, { redact }: World, json: boolean, io: Io): void {
@@ -269,7 +269,7 @@ function show(ended: Results, line: string, { redact }: World, json: boolean, io
       safe(text)
         .replace(/\n$/, '')
         .split('\n')
-        .map(one => `${host.padEnd(width)} | ${one}\n`)
+        .map(outputLine => `${host.padEnd(width)} | ${outputLine}\n`)
         .join('')
     if (end instanceof Unreachable) {
       io.err(`${host.padEnd(width)} ! could not be asked: ${safe(end.message)}\n`)
@@ -283,9 +283,9 @@ function show(ended: Results, line: string, { redact }: World, json: boolean, io
   }
 }
 
-function worst(ended: Results): number {
-  const all = [...ended.values()]
-  if (all.some(end => !(end instanceof Unreachable) && end.code === undefined)) return exits.inDoubt
-  if (all.some(end => end instanceof Unreachable)) return exits.unreachable
-  return Math.max(0, ...all.map(end => (end instanceof Unreachable ? 0 : (end.code ?? 0))))
+function worst(resultsByHost: Results): number {
+  const results = [...resultsByHost.values()]
+  if (results.some(result => !(result instanceof Unreachable) && result.code === undefined)) return exits.inDoubt
+  if (results.some(result => result instanceof Unreachable)) return exits.unreachable
+  return Math.max(0, ...results.map(result => (result instanceof Unreachable ? 0 : (result.code ?? 0))))
 }

@@ -14,13 +14,13 @@ import type { Io } from '../../workflow/terminal/io.ts'
 import { packageRoot } from '../../workflow/terminal/package.ts'
 import { offline } from '../../workflow/reach/survey.ts'
 
-/** Prints the page of a code, of a kind of step, or of a fact. */
+/** Prints the documentation of a finding code, a step kind or a fact. */
 export function explain(args: { readonly what: string }, io: Io): number {
   const { columns } = io.outPaint
-  const page = codePages.find(one => one.code === args.what.toUpperCase())
-  const kind = kindPages.find(one => one.kind === args.what)
-  const fact = factPages.find(one => one.name === args.what)
-  // Some actions ask their host a question of their own name.
+  const page = codePages.find(candidate => candidate.code === args.what.toUpperCase())
+  const kind = kindPages.find(candidate => candidate.kind === args.what)
+  const fact = factPages.find(candidate => candidate.name === args.what)
+  // A step kind and a fact can have the same name, so print all matches.
   const found = [
     ...(page === undefined ? [] : [pageText(page, columns)]),
     ...(kind === undefined ? [] : [kindText(kind, columns)]),
@@ -36,7 +36,7 @@ function pageText(page: RulePage, width: number): string {
   return `${code} (${severity}): ${title}\n\n${text(why, width)}\n\nWhat to do: ${text(fix, width, 12)}\n\n${acceptText(page, width)}\n${sourcesText(sources)}`
 }
 
-/** With the lines to copy, never wrapped. */
+/** Explains whether the finding can be accepted, with a YAML snippet to copy. */
 function acceptText({ code, severity, acceptable }: RulePage, width: number): string {
   if (severity === 'note') return text('It is a note: there is nothing to accept.', width)
   if (acceptable !== true) return text('It cannot be accepted.', width)
@@ -44,9 +44,9 @@ function acceptText({ code, severity, acceptable }: RulePage, width: number): st
   return `${text(how, width)}\n\naccept:\n  - code: ${code}\n    reason: why it is right here`
 }
 
-/** One a line and never wrapped, so that an address can be clicked. */
+/** Lists the sources one per line, unwrapped so that URLs stay clickable. */
 function sourcesText(sources: readonly string[] = []): string {
-  return sources.length === 0 ? '' : `\nSources\n${sources.map(one => `  ${one}\n`).join('')}`
+  return sources.length === 0 ? '' : `\nSources\n${sources.map(source => `  ${source}\n`).join('')}`
 }
 
 function kindText({ kind, title, when, does, care, sources }: KindPage, width: number): string {
@@ -56,7 +56,7 @@ function kindText({ kind, title, when, does, care, sources }: KindPage, width: n
   return `${[...page, ...example].join('\n\n')}\n${sourcesText(sources)}`
 }
 
-/** One step of that kind as it is planned, with its conditions and commands. */
+/** Renders an example step with its conditions and commands. */
 function exampleText(step: Step, times: number, width: number): string {
   const list = (name: string, lines: readonly string[]): string =>
     lines.length === 0 ? '' : `\n${name}\n${lines.map(line => `  ${line}\n`).join('')}`
@@ -86,7 +86,7 @@ function factText(fact: Fact, width: number): string {
   return `${fact.name}: a question put to a host${fact.secret ? '; its answer is secret' : ''}\n\n${text(fact.about, width)}\n\nAsked by\n${probeText(fact, width)}`
 }
 
-/** Many probes need arguments; those that do not are shown whole. */
+/** Renders the command that gathers a fact, or a placeholder if the command needs arguments. */
 function probeText(fact: Fact, width: number): string {
   try {
     return wrapCommand(showCommand(fact.probe(undefined)), width - 2)
@@ -97,8 +97,8 @@ function probeText(fact: Fact, width: number): string {
   }
 }
 
-function text(words: string, width: number, indent = 0): string {
-  return words
+function text(content: string, width: number, indent = 0): string {
+  return content
     .split('\n')
     .flatMap((line, i) => wrap(' '.repeat(i === 0 ? indent : 0) + line, width))
     .join('\n')

@@ -17,7 +17,7 @@ interface HistoryArgs {
   readonly json: boolean
 }
 
-/** What was done: by the journals of this folder, or by what the hosts of a playbook remember, from any machine. */
+/** Lists past runs from the local journals or, if a playbook is given, from the audit logs on its hosts. */
 export async function history(args: HistoryArgs, io: Io): Promise<number> {
   return args.file === undefined
     ? local(resolve(io.cwd, args.runsDir), args.json, io)
@@ -77,57 +77,57 @@ function runLine(id: string, path: string): RunLine {
 
 const MOST_LINES = 200
 
-/** The audit logs of all hosts, one line for what several say alike. */
+/** Prints the audit logs of all hosts, merging identical entries into one line. */
 async function remote(file: string, json: boolean, io: Io): Promise<number> {
   const { playbook, sessions } = await reach(file, io)
-  const seen = new Map<string, string[]>()
-  let lost = 0
+  const hostsByLine = new Map<string, string[]>()
+  let unreachableCount = 0
   try {
     for (const host of usedHosts(playbook.topology)) {
       try {
         const text = await (await sessions.to(host)).audit?.(MOST_LINES)
-        for (const line of (text ?? '').split('\n').filter(one => one !== ''))
-          seen.set(line, [...(seen.get(line) ?? []), host])
+        for (const line of (text ?? '').split('\n').filter(entry => entry !== ''))
+          hostsByLine.set(line, [...(hostsByLine.get(line) ?? []), host])
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
-        lost += 1
+        unreachableCount += 1
         io.err(`${host} could not be asked: ${clean(error.message)}\n`)
       }
     }
   } finally {
     await sessions.closeAll()
   }
-  const lines = [...seen].map(([line, hosts]) => ({ said: parse(line), hosts }))
+  const lines = [...hostsByLine].map(([line, hosts]) => ({ said: parse(line), hosts }))
   lines.sort((a, b) => (a.said.at < b.said.at ? -1 : a.said.at > b.said.at ? 1 : 0))
   for (const { said, hosts } of lines)
     io.out(json ? `${JSON.stringify({ ...said, hosts })}\n` : shown(said, hosts))
-  return lost > 0 ? exits.unreachable : exits.ok
+  return unreachableCount > 0 ? exits.unreachable : exits.ok
 }
 
 type Said = { readonly at: string; readonly [name: string]: string }
 
-/** Anybody with root on a host can write there, so nothing is taken for granted. */
+/** Parses an audit log line defensively, because anyone with root on the host can write to the log. */
 function parse(line: string): Said {
   try {
-    const said = JSON.parse(line) as { readonly [name: string]: unknown }
+    const fields = JSON.parse(line) as { readonly [name: string]: unknown }
     return {
       at: '',
-      ...Object.fromEntries(Object.entries(said).map(([name, value]) => [name, clean(String(value))])),
+      ...Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, clean(String(value))])),
     }
   } catch {
     return { at: '', did: clean(line) }
   }
 }
 
-function shown(said: Said, hosts: readonly string[]): string {
-  const { at, who = '?', from = '?', did = '?', run = '', plan = '', result, ci, reason } = said
+function shown(entry: Said, hosts: readonly string[]): string {
+  const { at, who = '?', from = '?', did = '?', run = '', plan = '', result, ci, reason } = entry
   const what = [
     did,
     result === undefined ? '' : `(${result})`,
     run,
     plan === '' ? '' : `plan ${plan.slice(0, 12)}`,
   ]
-  const more = [ci, reason].filter(one => one !== undefined)
-  const words = [at, `${who}@${from}`, ...what, ...more].filter(word => word !== '').join(' ')
+  const details = [ci, reason].filter(detail => detail !== undefined)
+  const words = [at, `${who}@${from}`, ...what, ...details].filter(word => word !== '').join(' ')
   return `${words} · ${hosts.length === 1 ? (hosts[0] ?? '') : `${hosts.length} hosts`}\n`
 }

@@ -19,17 +19,17 @@ import { isPlaybook, playbookOf, writeTemplates } from './importPlaybook.ts'
 import { DEFAULT_OUT, requireNewFile, writeDraft } from './init.ts'
 
 export interface ImportArgs {
-  /** A launchpad.yaml, a playbook or an inventory of Ansible, or an experiment of Chaos Toolkit. */
+  /** A launchpad.yaml, an Ansible playbook or inventory, or a Chaos Toolkit experiment. */
   readonly file: string
-  /** Whose hosts a playbook of Ansible is for. */
+  /** Inventory that lists the hosts for an Ansible playbook. */
   readonly inventory?: string
-  /** The playbook that an experiment becomes a drill of. */
+  /** Playbook that the imported drill should refer to. */
   readonly playbook?: string
   readonly out?: string
   readonly force: boolean
 }
 
-/** Translates a foreign file, and says of each line what became of it. No host is asked. */
+/** Converts another tool's file into a playbook or drill, and reports what happened to each line. Contacts no host. */
 export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   const text = read(args.file, io)
   if (text.startsWith('$ANSIBLE_VAULT'))
@@ -38,7 +38,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
       `${args.file} is encrypted, and is not opened`,
       'ansible-vault view shows its text',
     )
-  // What Launchpad reads says so; an experiment has a method.
+  // Launchpad files have an `apiVersion` key, and Chaos Toolkit experiments have a `method` key.
   if (!/^apiVersion[ \t]*:/m.test(text) && /(^|[{,\s])"?method"?[ \t]*:/m.test(text))
     return experiment(text, args, io)
   const out = args.out ?? DEFAULT_OUT
@@ -47,7 +47,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
     throw new Quit('usage', `--inventory goes with a playbook of Ansible, and ${args.file} is none`)
   const from = `Translated from ${basename(args.file)} by runbook import. Lines with TODO say what has to be seen to.`
   const plays = isPlaybook(text) ? playbookOf(text, { ...args, out, from }, io) : undefined
-  const made =
+  const imported =
     plays ??
     (isInventory(text)
       ? inventoryOf(text, resolve(io.cwd, args.file), from)
@@ -59,13 +59,13 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
             'For a cluster that stands already, `runbook init --from ssh://MANAGER` knows more: ids of replicas, for example.',
           ],
         }))
-  if ('message' in made) throw new Quit('invalid', `${args.file}:${made.line}: ${clean(made.message)}`)
-  writeDraft(made.draft, out, io)
+  if ('message' in imported) throw new Quit('invalid', `${args.file}:${imported.line}: ${clean(imported.message)}`)
+  writeDraft(imported.draft, out, io)
   if (plays !== undefined && 'templates' in plays)
     writeTemplates(plays.templates, dirname(resolve(io.cwd, out)), io)
-  tell(args.file, made.said, io, plays && 'values and tasks')
+  tell(args.file, imported.said, io, plays && 'values and tasks')
   const found = await checkPlaybook(resolve(io.cwd, out))
-  // Steps that are to be written anew have been told already.
+  // Skip RB0901, since steps that need rewriting were already listed in the import report.
   const diagnostics = found.diagnostics.filter(({ code }) => plays === undefined || code !== 'RB0901')
   const named = diagnostics.map(diagnostic => ({ ...diagnostic, file: out }))
   if (named.length > 0) io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
@@ -74,17 +74,17 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   return isOpen ? exits.invalid : exits.ok
 }
 
-/** An experiment becomes a drill: valid as it stands, with people doing what its providers did. */
+/** Converts a Chaos Toolkit experiment into a drill in which the experiment's actions become manual steps. */
 function experiment(text: string, args: ImportArgs, io: Io): number {
   const out = args.out ?? 'drill.yml'
   requireNewFile(out, args.force, io)
   const path = resolve(io.cwd, out)
   const cluster = relative(dirname(path), resolve(io.cwd, args.playbook ?? DEFAULT_OUT))
-  const made = importExperiment(text, { cluster, file: basename(args.file) })
-  if ('message' in made) throw new Quit('invalid', `${args.file}:${made.line}: ${clean(made.message)}`)
+  const imported = importExperiment(text, { cluster, file: basename(args.file) })
+  if ('message' in imported) throw new Quit('invalid', `${args.file}:${imported.line}: ${clean(imported.message)}`)
   const head = `# Translated from ${JSON.stringify(basename(args.file))} by runbook import. TODO: where a fault does the like, let it, with its undo armed on the host.\n`
-  save(out, `${head}${stringify(made.drill, { lineWidth: 0 })}`, io)
-  tell(args.file, made.said, io)
+  save(out, `${head}${stringify(imported.drill, { lineWidth: 0 })}`, io)
+  tell(args.file, imported.said, io)
   const { diagnostics } = loadDrill(path)
   const named = diagnostics.map(diagnostic => ({ ...diagnostic, file: out }))
   if (named.length > 0) io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
@@ -92,11 +92,11 @@ function experiment(text: string, args: ImportArgs, io: Io): number {
   return hasErrors(diagnostics) ? exits.invalid : exits.ok
 }
 
-function tell(file: string, said: readonly Said[], io: Io, what = 'values'): void {
-  const count = (became: Said['became']): number => said.filter(one => one.became === became).length
-  for (const one of said) if (one.became !== 'carried') io.out(lineOf(file, one))
+function tell(file: string, notes: readonly Said[], io: Io, noun = 'values'): void {
+  const count = (became: Said['became']): number => notes.filter(note => note.became === became).length
+  for (const note of notes) if (note.became !== 'carried') io.out(lineOf(file, note))
   io.out(
-    `${said.length} ${what}: ${count('carried')} carried over, ${count('changed')} in other words, ${count('left')} not carried over\n`,
+    `${notes.length} ${noun}: ${count('carried')} carried over, ${count('changed')} in other words, ${count('left')} not carried over\n`,
   )
 }
 

@@ -14,7 +14,7 @@ import { Quit } from '../../workflow/terminal/exit.ts'
 const YAML = /^(?:---|["']?[\w.-]+["']?[ \t]*:(?:[ \t]|\r?$)|\{)/m
 const INI = /^[ \t]*(?:\[[^\]\s]+\]|[\w.[\]:-]+[ \t]+\w+=\S)/m
 
-/** Whether this is how Ansible is told of hosts: groups in brackets, or maps that have `hosts` or `children`. */
+/** True if the text looks like an Ansible inventory in INI or YAML format. */
 export function isInventory(text: string): boolean {
   if (/^(?:apiVersion|runbook|spec)[ \t]*:/m.test(text)) return false
   return YAML.test(text)
@@ -22,14 +22,14 @@ export function isInventory(text: string): boolean {
     : INI.test(text)
 }
 
-/** Reads an inventory with the `group_vars` and `host_vars` that lie beside it. */
+/** Imports an Ansible inventory together with the `group_vars` and `host_vars` next to it. */
 export function inventoryOf(text: string, path: string, from: string): Imported {
-  const read = inventoryAt(text, [dirname(path)])
-  if ('message' in read) return read
-  return importInventory(read.inventory, read.beside, { name: nameOf(path), head: [from] })
+  const parsed = inventoryAt(text, [dirname(path)])
+  if ('message' in parsed) return parsed
+  return importInventory(parsed.inventory, parsed.beside, { name: nameOf(path), head: [from] })
 }
 
-/** What a playbook is called after its file. */
+/** Derives a playbook name from a file name. */
 export function nameOf(path: string): string {
   const name = basename(path)
     .replace(/\.\w+$/, '')
@@ -38,32 +38,38 @@ export function nameOf(path: string): string {
   return name.replaceAll(/^-+|-+$/g, '').slice(0, 60) || 'hosts'
 }
 
-/** @param folders where `group_vars` and `host_vars` may lie: those of the last one win */
+/**
+ * Parses an Ansible inventory and its variable files.
+ * @param folders folders to search for `group_vars` and `host_vars`; later folders take precedence
+ */
 export function inventoryAt(
   text: string,
   folders: readonly string[],
 ): { readonly inventory: Inventory; readonly beside: Beside } | Broken {
   const inventory = YAML.test(text) ? readYamlInventory(text) : readIni(text)
   if ('message' in inventory) return inventory
-  const both = (kind: string, names: readonly string[]): ReadonlyMap<string, Values> => {
-    const all = [...new Set(folders)].map(folder => filesOf(kind, names, folder))
-    return new Map(names.map(name => [name, new Map(all.flatMap(one => [...(one.get(name) ?? [])]))]))
+  const mergeVars = (kind: string, names: readonly string[]): ReadonlyMap<string, Values> => {
+    const perFolder = [...new Set(folders)].map(folder => filesOf(kind, names, folder))
+    return new Map(names.map(name => [name, new Map(perFolder.flatMap(vars => [...(vars.get(name) ?? [])]))]))
   }
   return {
     inventory,
     beside: {
-      groups: both('group_vars', ['all', ...inventory.groups.keys()]),
-      hosts: both('host_vars', [...inventory.hosts.keys()]),
+      groups: mergeVars('group_vars', ['all', ...inventory.groups.keys()]),
+      hosts: mergeVars('host_vars', [...inventory.hosts.keys()]),
     },
   }
 }
 
-/** What the files of a folder say, by the group or host that each is named after: NAME, NAME.yml and so on, the first of them, or a folder of files. */
+/**
+ * Reads the variables of each group or host from the first existing NAME, NAME.yml, NAME.yaml or NAME.json. NAME may be
+ * a folder.
+ */
 function filesOf(kind: string, names: Iterable<string>, base: string): ReadonlyMap<string, Values> {
   const found = new Map<string, Values>()
   for (const name of names) {
     if (name.includes('/')) continue
-    const path = ENDINGS.map(ending => join(base, kind, `${name}${ending}`)).find(one => existsSync(one))
+    const path = ENDINGS.map(ending => join(base, kind, `${name}${ending}`)).find(candidate => existsSync(candidate))
     if (path === undefined) continue
     const files = statSync(path).isDirectory() ? filesIn(path) : [path]
     found.set(name, new Map(files.flatMap(file => [...valuesIn(file, relative(base, file))])))
@@ -84,10 +90,10 @@ function filesIn(folder: string): readonly string[] {
     })
 }
 
-function valuesIn(path: string, shown: string): Values {
+function valuesIn(path: string, displayPath: string): Values {
   const text = readText(path, 'make it readable, or take it away')
   if (typeof text !== 'string') throw new Quit('usage', text.message, text.help)
-  const values = readValues(text, shown)
-  if ('message' in values) throw new Quit('invalid', `${shown}:${values.line}: ${values.message}`)
+  const values = readValues(text, displayPath)
+  if ('message' in values) throw new Quit('invalid', `${displayPath}:${values.line}: ${values.message}`)
   return values
 }

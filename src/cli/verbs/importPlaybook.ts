@@ -11,13 +11,13 @@ import { Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { inventoryAt, nameOf } from './importInventory.ts'
 
-/** Whether this is a list of plays: the first thing in it is an item. */
+/** True if the text looks like an Ansible playbook, whose top level is a YAML list. */
 export function isPlaybook(text: string): boolean {
   return /^\uFEFF?(?:[ \t]*(?:#.*|---.*|%.*)?\r?\n)*(?:---[ \t]+)?[ \t]*-[ \t\r\n]/.test(text)
 }
 
 interface Given {
-  /** As they are typed. */
+  /** File path as the user typed it. */
   readonly file: string
   readonly out: string
   readonly inventory?: string
@@ -25,35 +25,35 @@ interface Given {
   readonly from: string
 }
 
-/** Reads a playbook of Ansible's with all that lies beside it. @throws Quit */
-export function playbookOf(text: string, given: Given, io: Io): ImportedPlays | Broken {
-  const path = resolve(io.cwd, given.file)
+/** Imports an Ansible playbook together with its inventory, roles and templates. */
+export function playbookOf(text: string, options: Given, io: Io): ImportedPlays | Broken {
+  const path = resolve(io.cwd, options.file)
   const folder = dirname(path)
-  const to = dirname(resolve(io.cwd, given.out))
-  const inventory = given.inventory ?? usualInventory(folder, io)
+  const to = dirname(resolve(io.cwd, options.out))
+  const inventory = options.inventory ?? usualInventory(folder, io)
   const hosts = inventory === undefined ? undefined : hostsOf(inventory, folder, io)
-  const made = importPlays(text, {
+  const imported = importPlays(text, {
     name: nameOf(path),
-    head: [given.from],
+    head: [options.from],
     beside: besideOf(folder, to),
     ...(hosts && { hosts }),
   })
-  if ('message' in made) return made
-  const taken = [...made.templates].find(([name, own]) => isOther(join(to, name), own))
-  if (taken !== undefined && !given.force)
+  if ('message' in imported) return imported
+  const conflict = [...imported.templates].find(([name, content]) => isOther(join(to, name), content))
+  if (conflict !== undefined && !options.force)
     throw new Quit(
       'usage',
-      `${taken[0]} is there already`,
+      `${conflict[0]} is there already`,
       'say --force, or name a playbook in another folder with --out',
     )
-  return made
+  return imported
 }
 
 function isOther(path: string, text: string): boolean {
   return existsSync(path) && decodeText(readFileSync(path)) !== text
 }
 
-/** The inventory that `ansible.cfg` beside the playbook names, unless it is a program or a folder. */
+/** Returns the inventory named in `ansible.cfg` next to the playbook, unless it is an executable or a folder. */
 function usualInventory(folder: string, io: Io): string | undefined {
   const settings = join(folder, 'ansible.cfg')
   const text = existsSync(settings) ? decodeText(readFileSync(settings)) : ''
@@ -64,17 +64,16 @@ function usualInventory(folder: string, io: Io): string | undefined {
   return stat.isFile() && (stat.mode & 0o111) === 0 ? relative(io.cwd, path) : undefined
 }
 
-/** @throws Quit */
 function hostsOf(file: string, playbooks: string, io: Io): Surroundings['hosts'] {
   const path = resolve(io.cwd, file)
   const text = readText(path, 'name the inventory that the playbook is for')
   if (typeof text !== 'string') throw new Quit('usage', text.message, text.help)
-  const read = inventoryAt(text, [dirname(path), playbooks])
-  const made =
-    'message' in read ? read : importInventory(read.inventory, read.beside, { name: 'hosts', head: [] })
-  if ('message' in made) throw new Quit('invalid', `${file}:${made.line}: ${clean(made.message)}`)
-  const said = made.said.map(one => ({ file, ...one }))
-  return 'message' in read ? undefined : { ...read, ...made, said }
+  const parsed = inventoryAt(text, [dirname(path), playbooks])
+  const imported =
+    'message' in parsed ? parsed : importInventory(parsed.inventory, parsed.beside, { name: 'hosts', head: [] })
+  if ('message' in imported) throw new Quit('invalid', `${file}:${imported.line}: ${clean(imported.message)}`)
+  const said = imported.said.map(note => ({ file, ...note }))
+  return 'message' in parsed ? undefined : { ...parsed, ...imported, said }
 }
 
 export function writeTemplates(templates: ReadonlyMap<string, string>, folder: string, io: Io): void {
@@ -85,7 +84,7 @@ export function writeTemplates(templates: ReadonlyMap<string, string>, folder: s
   }
 }
 
-/** Looks where Ansible looks: in the role, then beside the playbook, and in each first in the folder of the kind. */
+/** Creates a file lookup with Ansible's search order: the role first, then the playbook's folder. */
 function besideOf(folder: string, to: string): Beside {
   const pathOf = (path: string): string => relative(to, path) || '.'
   const roleAt = (role: string): string => join(folder, 'roles', role)
@@ -105,12 +104,12 @@ function besideOf(folder: string, to: string): Beside {
       return bases
         .flatMap(base => [join(base, kind, name), join(base, name)])
         .map(found)
-        .find(one => one !== undefined)
+        .find(match => match !== undefined)
     },
     part(role, part) {
       const path = ['main.yml', 'main.yaml', 'main']
         .map(name => join(roleAt(role), part, name))
-        .find(one => existsSync(one))
+        .find(candidate => existsSync(candidate))
       return path === undefined || !/^[\w.-]+$/.test(role) ? undefined : pathOf(path)
     },
     read(path) {

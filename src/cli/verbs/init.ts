@@ -15,25 +15,25 @@ import { packageRoot } from '../../workflow/terminal/package.ts'
 import { readHosts } from '../../workflow/reach/readHosts.ts'
 
 export interface InitArgs {
-  /** ssh://[user@]manager[:port] */
+  /** Manager to read the cluster from, as ssh://[user@]host[:port]. */
   readonly from?: string
   readonly out?: string
   readonly name?: string
   readonly force: boolean
-  /** 'lb1=198.51.100.10,lb2=198.51.100.11' */
+  /** Load balancers, such as 'lb1=198.51.100.10,lb2=198.51.100.11'. */
   readonly balancer?: string
   readonly identityFile?: string
   readonly knownHosts?: string
   readonly sudo?: 'none' | 'nopasswd'
   readonly adminUsername: string
-  /** A reference, never the password itself. */
+  /** A secret reference such as env:NAME, never the password itself. */
   readonly adminPassword: string
 }
 
-/** What is written where no name is given. */
+/** File name of the generated playbook if `--out` is not given. */
 export const DEFAULT_OUT = 'runbook.yml'
 
-/** Writes the playbook of a cluster that runs, then makes its plan, which should be empty. Hosts are only read. */
+/** Generates a playbook from a running cluster, then checks that its plan is empty. Changes nothing on the hosts. */
 export async function init(args: InitArgs, io: Io): Promise<number> {
   if (args.from === undefined)
     throw new Quit('usage', 'init needs a cluster to read', 'runbook init --from ssh://USER@MANAGER')
@@ -67,13 +67,13 @@ export async function init(args: InitArgs, io: Io): Promise<number> {
   return await planOf(out, io)
 }
 
-/** @throws Quit when the file is there and nobody said that it may go */
+/** Throws if the output file exists and `--force` was not given. */
 export function requireNewFile(out: string, force: boolean, io: Io): void {
   if (!force && existsSync(resolve(io.cwd, out)))
     throw new Quit('usage', `${out} is there already`, 'name another one with --out, or say --force')
 }
 
-/** Writes the playbook, and beside it the schema that its first line names, for editors. */
+/** Writes a generated playbook, plus a copy of the JSON schema for editor support. */
 export function writeDraft(draft: Draft, out: string, io: Io): void {
   const path = resolve(io.cwd, out)
   const schema = join('.runbook', 'playbook.schema.json')
@@ -91,35 +91,34 @@ export function writeDraft(draft: Draft, out: string, io: Io): void {
   io.out(
     `${basename(out)}: ${count(Object.keys(draft.playbook.hosts).length, 'host')}, ${count(todos.length, 'thing')} to look at\n`,
   )
-  // What has its original beside it is told with the place where that stands.
+  // Skip remarks that quote original source lines, since the import report lists those with their location.
   for (const { path: at, text } of todos.filter(({ original }) => original === undefined))
     io.out(`  TODO ${at.join('.')}: ${clean(text)}\n`)
 }
 
-/** Makes the plan of what was written: what is declared should be what is there. */
+/** Plans the generated playbook and prints any steps that would run. An accurate playbook has none. */
 async function planOf(out: string, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(out, io)
   const { seen, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()
   const titles = new Map(seen.plan.steps.map(step => [step.id, step.title]))
-  const moving = preview(seen.plan, seen.facts).filter(one => one.will !== 'hold')
+  const pending = preview(seen.plan, seen.facts).filter(forecast => forecast.will !== 'hold')
   const errors = seen.findings.filter(finding => finding.severity === 'error')
-  if (moving.length === 0) io.out('its plan is empty: what it declares is what is there\n')
+  if (pending.length === 0) io.out('its plan is empty: what it declares is what is there\n')
   else {
-    io.out(`its plan is not empty (${moving.length}): look at these before you apply it\n`)
-    for (const { step, will } of moving)
+    io.out(`its plan is not empty (${pending.length}): look at these before you apply it\n`)
+    for (const { step, will } of pending)
       io.out(`  ${will === 'run' ? '+' : '?'} ${titles.get(step) ?? ''}  [${step}]\n`)
   }
   for (const { code, message } of errors) io.out(`  error ${code}: ${message}\n`)
   for (const [host, error] of seen.unreachable)
     io.err(`${host} could not be asked: ${clean(error.message)}\n`)
-  io.err(`next: runbook ${moving.length === 0 ? 'status' : 'plan'} ${quote(out)}\n`)
+  io.err(`next: runbook ${pending.length === 0 ? 'status' : 'plan'} ${quote(out)}\n`)
   if (seen.unreachable.size > 0) return exits.unreachable
   if (errors.length > 0) return exits.refused
-  return moving.length === 0 ? exits.ok : exits.changes
+  return pending.length === 0 ? exits.ok : exits.changes
 }
 
-/** @throws Quit when it is no such URL */
 function seedOf(
   from: string,
   { identityFile, knownHosts, sudo }: Pick<InitArgs, 'identityFile' | 'knownHosts' | 'sudo'>,
@@ -146,7 +145,6 @@ function seedOf(
   }
 }
 
-/** @throws Quit when it is no list of names with addresses */
 function balancersOf(text: string): { readonly [name: string]: string } {
   const pairs = text.split(',').map((part): [string, string] => {
     const [, name, address] = /^([A-Za-z0-9][A-Za-z0-9.-]*)=([A-Za-z0-9][A-Za-z0-9.:-]*)$/.exec(part) ?? []

@@ -7,7 +7,7 @@ import { readHosts, requireReachable } from '../../workflow/reach/readHosts.ts'
 import { saveDocument } from '../../workflow/review/planFile.ts'
 import { snapshotBytes } from '../../workflow/review/snapshot.ts'
 
-/** What is there now, as a snapshot that `plan --offline --from` plans from. Only read; nothing secret is in it. */
+/** Saves the hosts' current state as a snapshot for `plan --offline --from`. The snapshot contains no secrets. */
 export async function inspect(
   args: { readonly file: string; readonly out?: string },
   io: Io,

@@ -19,7 +19,7 @@ interface LockArgs {
   readonly json: boolean
 }
 
-/** Says or changes who may change the hosts of a playbook. */
+/** Shows, freezes, releases or breaks the locks on a playbook's hosts. */
 export async function lock(args: LockArgs, io: Io): Promise<number> {
   const { what, reason } = args
   if ((what === 'freeze' || what === 'break') && reason === undefined)
@@ -31,24 +31,24 @@ export async function lock(args: LockArgs, io: Io): Promise<number> {
     const { seen, unreachable } = await leaseStates(hosts, sessions)
     if (what === 'status') {
       if (args.json) io.out(`${JSON.stringify({ format: 'runbook.lock/1', hosts: seen })}\n`)
-      else for (const some of alike(seen)) io.out(`${leaseLine(some)}\n`)
+      else for (const lease of alike(seen)) io.out(`${leaseLine(lease)}\n`)
     } else await end(what, seen, reason, sessions, io)
-    for (const lost of unreachable) io.err(`${lost.host} could not be asked: ${clean(lost.message)}\n`)
+    for (const failure of unreachable) io.err(`${failure.host} could not be asked: ${clean(failure.message)}\n`)
     return unreachable.length > 0 ? exits.unreachable : exits.ok
   } finally {
     await sessions.closeAll()
   }
 }
 
-/** Hosts that are held alike as one: a run holds all of its hosts. */
-function alike(seen: readonly HostLease[]): readonly HostLease[] {
+/** Merges hosts with the same lock state and holder into one entry. */
+function alike(leases: readonly HostLease[]): readonly HostLease[] {
   const groups = new Map<string, HostLease>()
-  for (const one of seen) {
-    // A run takes its hosts some milliseconds apart.
-    const held = [one.state, { ...one.holder, since: '', ttlSeconds: 0 }, one.ageSeconds === undefined]
-    const key = one.state === 'free' ? 'free' : JSON.stringify(held)
+  for (const lease of leases) {
+    // Ignore the timestamps, because a run locks its hosts a few milliseconds apart.
+    const identity = [lease.state, { ...lease.holder, since: '', ttlSeconds: 0 }, lease.ageSeconds === undefined]
+    const key = lease.state === 'free' ? 'free' : JSON.stringify(identity)
     const first = groups.get(key)
-    groups.set(key, first === undefined ? one : { ...first, host: `${first.host},${one.host}` })
+    groups.set(key, first === undefined ? lease : { ...first, host: `${first.host},${lease.host}` })
   }
   return [...groups.values()]
 }
@@ -89,16 +89,16 @@ async function freeze(
   return exits.ok
 }
 
-/** `release` ends what is frozen; `break` also what is held, whose holder then can begin nothing more. */
+/** Ends host locks. `release` ends only freezes, while `break` also ends locks held by runs. */
 async function end(
   what: 'release' | 'break',
-  seen: readonly HostLease[],
+  leases: readonly HostLease[],
   reason: string | undefined,
   sessions: Sessions,
   io: Io,
 ): Promise<void> {
-  const chosen = seen.filter(one => one.state === 'frozen' || (what === 'break' && one.state !== 'free'))
-  const other = seen.find(one => one.state !== 'free' && !chosen.includes(one))
+  const chosen = leases.filter(lease => lease.state === 'frozen' || (what === 'break' && lease.state !== 'free'))
+  const other = leases.find(lease => lease.state !== 'free' && !chosen.includes(lease))
   if (other)
     throw new Quit(
       'locked',
@@ -109,15 +109,15 @@ async function end(
   const at = new Date(Date.now()).toISOString()
   const why = reason === undefined ? {} : { reason }
   const how: Ending = { how: what === 'break' ? 'broken' : 'released', at, who, ...why }
-  for (const one of chosen) {
-    const { host, holder } = one
+  for (const lease of chosen) {
+    const { host, holder } = lease
     const run = holder?.run ?? ''
     const audit = { at, who, from, did: what === 'break' ? 'broke' : 'released', run, ...why }
-    if ((one.state === 'frozen' && !one.since) || holder === undefined) {
-      await endLease(one, sessions, how, audit)
+    if ((lease.state === 'frozen' && !lease.since) || holder === undefined) {
+      await endLease(lease, sessions, how, audit)
       continue
     }
-    // Ours takes its place, so that its holder can begin nothing more, and ends at once.
+    // Take over the lock first, so that the old holder cannot start anything, then release it.
     const taken = await takeLease(
       [host],
       sessions,

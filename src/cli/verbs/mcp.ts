@@ -4,7 +4,7 @@ import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { type Served, serve } from '../mcp/serve.ts'
 
-/** Serves an assistant on standard input and output. It can look at these playbooks and their hosts, and change nothing. */
+/** Runs a read-only Model Context Protocol (MCP) server for the given playbooks on stdin and stdout. */
 export async function mcp(
   args: { readonly file: string; readonly more?: readonly string[] },
   io: Io,
@@ -15,7 +15,7 @@ export async function mcp(
     served.push({ file, path, digest })
   }
   const transport = new StdioServerTransport()
-  // The transport does not notice that nobody is there any more.
+  // The transport does not close by itself when the client closes stdin.
   process.stdin.once('end', () => void transport.close())
   for (const { file, digest } of served) io.err(`serving ${file} (${digest.slice(0, 12)}), to look at only\n`)
   await serve(served, io, transport)

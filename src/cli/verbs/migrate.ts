@@ -15,9 +15,9 @@ import type { Io } from '../../workflow/terminal/io.ts'
 import { endNow, onInterrupt } from '../../workflow/terminal/signals.ts'
 
 export interface MigrateArgs extends RunArgs {
-  /** DTR's playbook. */
+  /** Playbook of the DTR cluster to migrate from. */
   readonly file: string
-  /** The open registry's. */
+  /** Playbook of the open-source registry to migrate to. */
   readonly to?: string
   readonly cutover: boolean
   readonly back: boolean
@@ -26,11 +26,11 @@ export interface MigrateArgs extends RunArgs {
   readonly json: boolean
 }
 
-/** Between two lines of progress where nothing may move. */
+/** Interval between progress lines when the output is not a terminal. */
 const EVERY_MS = 30_000
 const REDRAW_MS = 200
 
-/** The way out of DTR: copies its images beside it, as often as one likes; then leads its clients over, or back. */
+/** Copies images from DTR to the open-source registry. With `--cutover` or `--back`, also switches the clients over. */
 export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
   const { file, to, cutover, back } = args
@@ -43,7 +43,7 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   if (cutover && back)
     throw new Quit('usage', '--cutover and --back are two ways', 'leave one of the two out')
   const old = await loadValidPlaybook(file, io)
-  // Values of the command line are for the first one.
+  // `--set` values apply only to the DTR playbook.
   const { set: _, ...plain } = io
   const both = bothPlaybooks(old, await loadValidPlaybook(to, plain))
   const except = (args.except ?? '')
@@ -62,24 +62,24 @@ async function copyImages(
 ): Promise<number> {
   const opened = await openBoth(both, { except, parallel: args.parallel }, io)
   const names = { from: hostOf(opened.what.copy.url), into: hostOf(opened.what.into.url) }
-  const say = args.json ? io.err : io.out
+  const print = args.json ? io.err : io.out
   const compared = await watched('comparing', opened, { look: true }, io)
   const behind = await opened.behind()
-  say(comparedText(compared, names))
-  say(behindText(behind, opened.used, both))
-  const tell = (done: Copied, isDry: boolean): void => {
+  print(comparedText(compared, names))
+  print(behindText(behind, opened.used, both))
+  const printJson = (done: Copied, isDry: boolean): void => {
     if (!args.json) return
     const document = { format: 'runbook.migration/1', ...names, dryRun: isDry, ...done, behind }
     io.out(`${JSON.stringify(document)}\n`)
   }
   if (args.dryRun) {
-    tell(compared, true)
+    printJson(compared, true)
     return compared.failed.length > 0 ? exits.failed : exits.ok
   }
   if (compared.copied > 0 && !args.yes) await agree(compared.copied, names, io)
   const done = compared.copied > 0 ? await watched('copying', opened, {}, io) : compared
-  if (compared.copied > 0) say(copiedText(done, names))
-  tell(done, false)
+  if (compared.copied > 0) print(copiedText(done, names))
+  printJson(done, false)
   if (done.failed.length > 0)
     throw new Quit(
       'failed',
@@ -108,15 +108,15 @@ async function agree(
     throw new Quit('unanswered', 'not agreed to; nothing was copied')
 }
 
-/** One pass, with its progress: a line that moves on a terminal, else one now and then. Ctrl-C ends it at once. */
+/** Runs one compare or copy pass and shows its progress. Ctrl-C stops the pass immediately. */
 async function watched(
-  what: string,
+  activity: string,
   { copy }: Opened,
   options: { readonly look?: boolean },
   io: Io,
 ): Promise<Copied> {
   const stream = io.terminal?.stream
-  let saidMs = io.clock.now()
+  let lastPrintMs = io.clock.now()
   const interrupt = onInterrupt(
     () => undefined,
     signal => endNow(signal === 'SIGTERM' ? exits.terminated : exits.interrupted),
@@ -127,9 +127,9 @@ async function watched(
       signal: interrupt.signal,
       onState(state) {
         const nowMs = io.clock.now()
-        if (nowMs - saidMs < (stream ? REDRAW_MS : EVERY_MS)) return
-        saidMs = nowMs
-        const line = `${what}: ${stateLine(state)}`
+        if (nowMs - lastPrintMs < (stream ? REDRAW_MS : EVERY_MS)) return
+        lastPrintMs = nowMs
+        const line = `${activity}: ${stateLine(state)}`
         if (stream) stream.write(`\r\u001b[2K${line.slice(0, stream.columns - 1)}`)
         else io.err(`${line}\n`)
       },
@@ -139,7 +139,7 @@ async function watched(
     if (by === undefined) throw error
     throw new Quit(
       by === 'SIGTERM' ? 'terminated' : 'interrupted',
-      `stopped while ${what}; no image is there by half`,
+      `stopped while ${activity}; no image is there by half`,
       'give the same command again: what was copied stays',
     )
   } finally {
@@ -148,7 +148,7 @@ async function watched(
   }
 }
 
-/** What does not come along, by name. */
+/** Lists the data that the migration does not copy. */
 function behindText(
   { left, untold }: LeftBehind,
   used: readonly string[] | undefined,
@@ -162,7 +162,7 @@ function behindText(
       listed(
         `  ${what}`,
         left
-          .filter(one => one.what === what)
+          .filter(entry => entry.what === what)
           .map(({ repository, names }) => `  ${repository}: ${names.join(', ')}`),
       ),
     ),

@@ -24,44 +24,44 @@ import { said } from '../said.ts'
 
 export interface PlanArgs {
   readonly file: string
-  /** Also take out what left the playbook. */
+  /** Also removes cluster members that are no longer in the playbook. */
   readonly prune?: boolean
-  /** Hosts and sites to go on without, separated by commas. */
+  /** Comma-separated hosts and sites to skip. */
   readonly without?: string
-  /** Hosts, roles and names of steps, separated by commas: nothing else is done. */
+  /** Comma-separated hosts, roles and step names to restrict the plan to. */
   readonly only?: string
-  /** On so many hosts own steps may fail before everything stops. */
+  /** Number of hosts on which user-defined steps may fail before the run stops. */
   readonly mayFail?: number
   readonly format: PlanFormat
   readonly offline: boolean
-  /** A snapshot to plan from; only with `offline`. */
+  /** Snapshot file to plan from. Requires `offline`. */
   readonly from?: string
   readonly detailedExitcode: boolean
-  /** Offline: the playbook that the hosts are taken to be as left by. */
+  /** Playbook that describes the assumed current state of the hosts. */
   readonly after?: string
-  /** Also run the plan on pretended hosts, with failures. */
+  /** Also runs the plan on simulated hosts with injected failures. */
   readonly rehearse?: boolean
-  /** At most so many failures; 0: all. */
+  /** Maximum number of single failures to inject. Zero means all. */
   readonly faults?: number
-  /** Also so many pairs of them. */
+  /** Number of failure pairs to inject. */
   readonly pairs?: number
   readonly seed?: number
   readonly out?: string
-  /** Runs here, by which the time is estimated. */
+  /** Folder of past runs, used to estimate durations. */
   readonly runsDir?: string
-  /** Leave the steps out of the text. */
+  /** Prints only the plan's summary instead of every step. */
   readonly brief?: boolean
 }
 
-/** Shows what would happen, and touches nothing. */
+/** Shows what `apply` would do, without changing anything. */
 export async function plan(args: PlanArgs, io: Io): Promise<number> {
   const loaded = await loadValidPlaybook(args.file, io, args.prune, args.without, args.only)
   const playbook = tolerating(loaded, args.mayFail)
   requireSense(args)
   const after = args.after === undefined ? undefined : await loadValidPlaybook(args.after, io)
-  const looked = await look(playbook, after, args, io)
-  const { seen } = looked
-  const saved = args.rehearse === true ? await rehearsed(playbook, after, looked, args, io) : looked.saved
+  const planned = await look(playbook, after, args, io)
+  const { seen } = planned
+  const saved = args.rehearse === true ? await rehearsed(playbook, after, planned, args, io) : planned.saved
   if (args.out !== undefined) saveDocument(args.out, savedBytes(saved), io)
   const report = reportOfSaved(saved)
   const show = args.brief === true ? io.out : (io.page ?? io.out)
@@ -83,13 +83,13 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
   io.err(
     run + depend === 0
       ? `next: runbook status ${quote(args.file)}\n`
-      : // A saved plan says itself what was left out.
+      : // A saved plan already records flags such as `--only`.
         `next: runbook apply ${args.out === undefined ? `${quote(args.file)}${said(args)}` : quote(args.out)}\n`,
   )
   return args.detailedExitcode && run + depend > 0 ? exits.changes : exits.ok
 }
 
-/** The plan and what it was made from: of the hosts as they are, of a snapshot, or of bare hosts. */
+/** Builds the plan from the live hosts, from a snapshot, or from assumed host state when offline. */
 async function look(
   playbook: ValidPlaybook,
   after: ValidPlaybook | undefined,
@@ -141,7 +141,7 @@ async function look(
 const MOST_FAULTS = 400
 const SEED = 1
 
-/** The saved plan with what became of it on pretended hosts. */
+/** Runs the plan on simulated hosts and attaches the results to the saved plan. */
 async function rehearsed(
   playbook: ValidPlaybook,
   after: ValidPlaybook | undefined,
@@ -149,7 +149,7 @@ async function rehearsed(
   args: PlanArgs,
   io: Io,
 ): Promise<SavedPlan> {
-  // A plan that a rule refuses is not applied, so there is nothing to rehearse.
+  // Do not rehearse a plan that has errors, since it cannot be applied.
   requireAllowed(seen)
   const hosts = await simulatedHosts(playbook, after)
   const draw = {
@@ -161,7 +161,7 @@ async function rehearsed(
   return { ...saved, rehearsed: await rehearsePlan(playbook, { ...seen, level: saved.level }, hosts, draw) }
 }
 
-/** @throws Quit when flags make no sense together */
+/** Throws if the flags conflict or a numeric flag is invalid. */
 function requireSense({ after, offline: isOffline, from, rehearse, faults, pairs, seed }: PlanArgs): void {
   if (after !== undefined && from !== undefined)
     throw new Quit('usage', '--after and --from both say what is there', 'leave one of them out')

@@ -11,16 +11,16 @@ interface DiffArgs {
   readonly detailedExitcode: boolean
 }
 
-/** How two saved plans differ, by step id. */
+/** Prints the differences between two saved plans, matching steps by id. */
 export function planDiff(args: DiffArgs, io: Io): number {
-  const between = difference(readSaved(args.before, io).plan, readSaved(args.after, io).plan)
+  const diff = difference(readSaved(args.before, io).plan, readSaved(args.after, io).plan)
   const { format } = args
   io.out(
     format === 'json'
-      ? differenceJson(between)
+      ? differenceJson(diff)
       : format === 'md'
-        ? differenceMarkdown(between)
-        : differenceText(between, io.outPaint),
+        ? differenceMarkdown(diff)
+        : differenceText(diff, io.outPaint),
   )
-  return args.detailedExitcode && !isSame(between) ? exits.changes : exits.ok
+  return args.detailedExitcode && !isSame(diff) ? exits.changes : exits.ok
 }

@@ -19,22 +19,22 @@ import { said } from '../said.ts'
 import { restore } from './restore.ts'
 
 export interface RecoverArgs extends RunArgs {
-  /** The name of a recipe; or the playbook, to see which recipe fits. */
+  /** Name of a recovery recipe, or a playbook path to list the recipes that apply. */
   readonly scenario: string
   readonly file?: string
-  /** Hosts and sites that are gone, separated by commas. */
+  /** Comma-separated hosts and sites that are lost. */
   readonly without?: string
   readonly yes: boolean
-  /** The name of the cluster: a yes that also covers steps which nothing undoes. */
+  /** The cluster's name, given to confirm irreversible steps without a prompt. */
   readonly yesName?: string
-  /** Save the plan there. */
+  /** File to save the plan to. */
   readonly out?: string
-  /** Only if the plan is still this saved one. */
+  /** Saved plan that the current plan must still match. */
   readonly plan?: string
   readonly approvalsFrom?: string
 }
 
-/** Brings back what is lost, by the recipe that is named; without one it lists them and marks the one that the hosts point to. */
+/** Runs the named recovery recipe. Without a recipe, lists the recipes and marks those that match the hosts' state. */
 export async function recover(args: RecoverArgs, io: Io): Promise<number> {
   const recipe = recipeNamed(args.scenario)
   if (args.file === undefined) {
@@ -54,7 +54,7 @@ export async function recover(args: RecoverArgs, io: Io): Promise<number> {
   return follow(recipe, args.file, args, io)
 }
 
-/** What is lost whole comes out of a backup: that it is lost is looked at first, then `restore` has it. */
+/** Checks that the cluster really is lost, then restores it from a backup. */
 async function fromBackup(recipe: Recipe, file: string, args: RecoverArgs, io: Io): Promise<number> {
   for (const flag of ['without', 'out', 'plan', 'approvalsFrom'] as const)
     if (args[flag] !== undefined)
@@ -74,7 +74,7 @@ async function fromBackup(recipe: Recipe, file: string, args: RecoverArgs, io: I
   )
 }
 
-/** Only reads. What cannot be asked is taken for lost here, since that is what its hosts would be given up for. */
+/** Lists the recovery recipes and marks those that apply, treating unreachable hosts as lost. */
 async function list(file: string, without: string | undefined, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(file, io, false, without)
   const { seen, sessions } = await readHosts(playbook, products, 'look', io)
@@ -123,7 +123,7 @@ async function follow(recipe: Recipe, file: string, args: RecoverArgs, io: Io): 
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
   rememberValues(resolve(io.cwd, file), file, saved?.set)
   const playbook = await loadValidPlaybook(file, io, false, without)
-  // What was given up comes back by a recipe of its own, not by the same command again.
+  // Lost hosts rejoin through a separate recipe, so replace the default advice to rerun the command.
   const help = 'when they are back: runbook recover FILE says by which recipe they return'
   const { code } = await planAndRun(
     {
@@ -139,7 +139,7 @@ async function follow(recipe: Recipe, file: string, args: RecoverArgs, io: Io): 
       },
       agree(report, now) {
         requireApprovals({ ...args, file }, file, now, io)
-        // A saved plan and a run that is resumed were both looked at before.
+        // A saved plan or a resumed run has already been reviewed.
         const isReviewed = saved !== undefined || args.continues !== undefined
         if (args.yes && isReviewed) return undefined
         const final = countIrreversible(report)

@@ -17,24 +17,24 @@ import { teller } from '../../workflow/review/rehearsal.ts'
 import { plan } from './plan.ts'
 
 export interface RehearseArgs {
-  /** A playbook or a drill. */
+  /** Path of a playbook or a drill. */
   readonly file: string
-  /** The playbook that the hosts are taken to be as left by; bare hosts without. */
+  /** Playbook that describes the assumed initial state of the hosts. By default the hosts are empty. */
   readonly after?: string
-  /** At most so many single failures; 0: all. */
+  /** Maximum number of single failures to inject. Zero means all. */
   readonly faults?: number
   readonly pairs?: number
   readonly seed: number
   readonly format: 'text' | 'md' | 'json'
-  /** Save the rehearsed plan there. */
+  /** File to save the rehearsed plan to. */
   readonly out?: string
 }
 
-/** A whole drill takes a second or more, hours of pretended time; a plan a few milliseconds. */
+/** Default number of failure pairs. Drills get fewer because simulating one takes a second or more. */
 const PAIRS = { plan: 40, drill: 10 } as const
 const DRILL_FAULTS = 40
 
-/** Runs a whole plan or drill on pretended hosts: once undisturbed, then with single failures and with pairs of them. Asks no host. */
+/** Runs a plan or drill on simulated hosts: first without failures, then with single failures and pairs of failures. */
 export async function rehearseFile(args: RehearseArgs, io: Io): Promise<number> {
   const read = readText(resolve(io.cwd, args.file))
   if (typeof read === 'string' && /^drill[ \t]*:/m.test(read)) return drill(args, io)
@@ -59,9 +59,9 @@ async function drill(args: RehearseArgs, io: Io): Promise<number> {
         `a drill takes no --${flag}`,
         'its hosts are as its playbook wants them, and it has several plans',
       )
-  const of = await loadValidDrill(args.file, io, 'rehearse')
+  const loaded = await loadValidDrill(args.file, io, 'rehearse')
   const { events, rehearsed } = await rehearseDrillFaults(
-    of,
+    loaded,
     {
       most: args.faults ?? DRILL_FAULTS,
       pairs: args.pairs ?? PAIRS.drill,
@@ -73,8 +73,8 @@ async function drill(args: RehearseArgs, io: Io): Promise<number> {
   const journal = createHash('sha256').update(JSON.stringify(events)).digest('hex')
   const report = drillReport(
     {
-      ...{ id: 'rehearsal', tool: packageVersion(), journal, drill: of.drill, identity: of.identity },
-      hosts: of.playbook.topology.hosts,
+      ...{ id: 'rehearsal', tool: packageVersion(), journal, drill: loaded.drill, identity: loaded.identity },
+      hosts: loaded.playbook.topology.hosts,
     },
     events,
   )
@@ -90,11 +90,11 @@ async function drill(args: RehearseArgs, io: Io): Promise<number> {
   if (report.outcome !== 'done')
     throw new Quit('failed', `the drill does not come to its end: ${report.outcomeDetail ?? report.outcome}`)
   io.err(`next: runbook drill plan ${quote(args.file)}\n`)
-  return verdicts(report.figures, of.drill).some(one => one.met === false) ? exits.unsteady : exits.ok
+  return verdicts(report.figures, loaded.drill).some(verdict => verdict.met === false) ? exits.unsteady : exits.ok
 }
 
 function lines(rehearsed: Rehearsed): string {
-  return [rehearsedWords(rehearsed), ...rehearsed.stuck.map(one => `  ${one}`), ''].join('\n')
+  return [rehearsedWords(rehearsed), ...rehearsed.stuck.map(fault => `  ${fault}`), ''].join('\n')
 }
 
 function section(rehearsed: Rehearsed): string {
@@ -102,7 +102,7 @@ function section(rehearsed: Rehearsed): string {
     '## With failures',
     '',
     markdown(rehearsedWords(rehearsed)),
-    ...(rehearsed.stuck.length > 0 ? ['', ...rehearsed.stuck.map(one => `- ${markdown(one)}`)] : []),
+    ...(rehearsed.stuck.length > 0 ? ['', ...rehearsed.stuck.map(fault => `- ${markdown(fault)}`)] : []),
     '',
   ].join('\n')
 }

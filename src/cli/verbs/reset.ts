@@ -7,11 +7,11 @@ import { planAndRun, requireValidArgs, type RunArgs } from '../../workflow/planA
 
 export interface ResetArgs extends RunArgs {
   readonly file: string
-  /** The cluster's name, said beforehand; nothing else stands for the typed one. */
+  /** The cluster's name, given to confirm without a prompt. `--yes` is not enough. */
   readonly yesName?: string
 }
 
-/** Takes registry, UCP and swarm away, in this order: shows the plan, asks for the cluster's name, runs it under a journal. */
+/** Removes the registry, UCP and the swarm, in that order, after the user confirms with the cluster's name. */
 export async function reset(args: ResetArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
@@ -21,7 +21,7 @@ export async function reset(args: ResetArgs, io: Io): Promise<number> {
       'usage',
       `${args.file} declares neither UCP nor a swarm nor a registry: there is nothing to take away`,
     )
-  // All hosts have to answer: one that is not asked would keep its part of a swarm that is no more.
+  // All hosts must be reachable, because a skipped host would stay a member of the deleted swarm.
   const { code } = await planAndRun(
     {
       playbook,

@@ -9,15 +9,15 @@ import { openBackups, verifiedSet } from '../../workflow/backups.ts'
 
 export interface RestoreArgs extends RunArgs {
   readonly file: string
-  /** Which one; the newest complete one without. */
+  /** Backup set to restore. Defaults to the newest complete set. */
   readonly set?: string
-  /** The cluster's name, said beforehand. */
+  /** The cluster's name, given to confirm without a prompt. */
   readonly yesName?: string
 }
 
 /**
- * Builds the cluster of a playbook from a set: swarm, UCP, managers, workers, registry, replicas, balancer. The set is read whole first, and
- * refused by the name of the file that is wrong; then every host is asked; then the plan is shown, and the cluster's name wanted.
+ * Rebuilds a cluster from a backup set. Verifies the whole set first, then shows the plan and asks for the cluster's
+ * name.
  */
 export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
@@ -43,7 +43,7 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   return code
 }
 
-/** Reads the whole set before anything else. @throws Quit that names what is wrong with it */
+/** Opens the backup set and verifies all its files. Throws if any file is missing or damaged. */
 async function setToRestore(
   args: RestoreArgs,
   io: Io,

@@ -29,10 +29,10 @@ import type { OnFailure, OutputKind } from '../../workflow/terminal/options.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
 
 export interface ResumeArgs {
-  /** A run's id; with `assume` and nothing else, the step's; with `fromHost`, the playbook. */
+  /** Run id. Holds the step id instead if it is the only argument to `--assume`, or the playbook with `--from-host`. */
   readonly run?: string
   readonly step?: string
-  /** 'done' or 'not-done', or with the step before it: 'STEP=done'. */
+  /** Outcome to assume for an interrupted step: 'done' or 'not-done', optionally prefixed with 'STEP='. */
   readonly assume?: string
   readonly fromHost?: string
   readonly output: OutputKind
@@ -40,14 +40,14 @@ export interface ResumeArgs {
   readonly runsDir: string
   readonly lockTimeout?: string
   readonly despiteFreeze?: string
-  /** Winds the run up with a new plan from what is there. */
+  /** Finishes the run with a new plan based on the hosts' current state. */
   readonly replan?: boolean
-  /** With `replan`, or where the run never began: do not ask. */
+  /** Skips the confirmation of a new plan. */
   readonly yes?: boolean
   readonly onFailure?: OnFailure
 }
 
-/** Goes on with a run from its journal: done is done, what was begun is asked about first. */
+/** Resumes a run from its journal. Finished steps are skipped, and interrupted steps are checked first. */
 export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const runsDir = resolvePath(io.cwd, args.runsDir)
   const { kept, assume } = await chosen(args, runsDir, io)
@@ -55,8 +55,8 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   rememberValues(origin.playbook, origin.named, origin.set)
   if (args.replan === true) return replanned(args, kept, io)
   if (!existsSync(at.journal)) {
-    // Killed when it had taken its hosts: whoever is sent here by these needs no other command.
-    io.err(`run ${at.id} never began, so nothing was changed; what is there is planned for anew\n`)
+    // The run was killed after locking its hosts but before its first step, so plan again.
+    io.err(`run ${at.id} never began, so nothing was changed; making a new plan from the current state\n`)
     return replanned(args, kept, io)
   }
   requireWritable(at)
@@ -65,17 +65,17 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   const last = past.events.at(-1)
   if (last?.kind === 'run-ended' && last.outcome === 'done') {
-    // A host that could not be told of its end still keeps others off.
-    const { freed, untold } = await releaseRun(kept, 'ok', io)
-    const say = args.output === 'json' ? io.err : io.out
-    say(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`)
-    for (const lost of untold) io.err(`${lost.host} could not be told\n`)
+    // Release locks on hosts that were unreachable when the run ended.
+    const { freed, untold: unreachable } = await releaseRun(kept, 'ok', io)
+    const print = args.output === 'json' ? io.err : io.out
+    print(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`)
+    for (const failure of unreachable) io.err(`${failure.host} could not be told\n`)
     io.err(`next: ${nextAfter(origin)}\n`)
     return exits.ok
   }
   const isEdited = await hasPlaybookChanged(kept, io)
   const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !isUnsettled(kept)
-  // Other runs may go on: a new plan can be impossible while a command is in doubt or a recovery is half done.
+  // Only refuse a failed `apply`. Other runs keep their old plan, because replanning may be impossible halfway through.
   if (isEdited && hasFailed && origin.by === undefined) return refuseOldPlan(kept, io)
   await loadToolsToRun(plan)
   const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
@@ -121,7 +121,7 @@ function describeEdit({ origin, at }: Kept): string {
   return `${origin.named}, or a file that it names, has changed since run ${at.id} began`
 }
 
-/** Refuses to repeat a failed plan whose playbook was edited: the edit is usually the fix, or takes the change back. */
+/** Refuses to resume a failed run whose playbook has changed, because the old plan would ignore the edit. */
 function refuseOldPlan(kept: Kept, io: Io): never {
   const apply = applyCommand(kept, io.cwd)
   throw new Quit(
@@ -131,12 +131,12 @@ function refuseOldPlan(kept: Kept, io: Io): never {
   )
 }
 
-/** A new plan from the playbook and what is there now, in place of the rest of the run: by what made the old one. */
+/** Replaces the rest of a run with a new plan, by rerunning the command that started the run. */
 async function replanned(args: ResumeArgs, { at, plan, origin }: Kept, io: Io): Promise<number> {
   const isHere = resolvePath(io.cwd, origin.named) === origin.playbook
   const { by } = origin
   const yes = args.yes === true
-  // What the command itself would advise is refused, as this run still holds its hosts.
+  // Suggest `resume --yes` here: the original command would be blocked by this run's locks.
   if (!yes && !io.interactive && by?.verb !== 'backup')
     throw new Quit(
       'usage',
@@ -155,7 +155,7 @@ async function replanned(args: ResumeArgs, { at, plan, origin }: Kept, io: Io): 
     ...(args.onFailure !== undefined && { onFailure: args.onFailure }),
   }
   const without = flagsOf(plan)
-  // Which cluster it is was said when the run began.
+  // The user already confirmed the cluster's name when the run started.
   const named = yes && { yesName: plan.name }
   switch (by?.verb) {
     case undefined:
@@ -174,7 +174,7 @@ async function replanned(args: ResumeArgs, { at, plan, origin }: Kept, io: Io): 
       try {
         return await recover({ ...common, scenario: by.recipe, yes, ...without }, io)
       } catch (error) {
-        // Past the loss itself, what is left is another one, or none.
+        // The recipe no longer applies once recovery has progressed, so suggest checking which recipe is needed now.
         if (!(error instanceof Quit) || error.exit !== 'refused') throw error
         const next = `runbook abandon ${at.id}, then runbook recover ${common.file} says what is left to do`
         throw new Quit('refused', error.message, next)
@@ -207,7 +207,7 @@ async function replanned(args: ResumeArgs, { at, plan, origin }: Kept, io: Io): 
   }
 }
 
-/** Which run is meant, fetched first where it is elsewhere, and what a person says about its step in doubt. */
+/** Finds the run to resume, fetching it from a host if requested, and parses the `--assume` flag. */
 async function chosen(
   { run, step, assume, fromHost }: ResumeArgs,
   runsDir: string,
@@ -225,7 +225,7 @@ async function chosen(
   const [id, named] =
     inFlag !== undefined ? [run, inFlag] : step === undefined ? [undefined, run] : [run, step]
   const kept = keptRun(runsDir, id)
-  if (named === undefined || !kept.plan.steps.some(one => one.id === named))
+  if (named === undefined || !kept.plan.steps.some(candidate => candidate.id === named))
     throw new Quit(
       'usage',
       `--assume needs a step of run ${kept.at.id}${named === undefined ? '' : `, and '${named}' is none`}`,

@@ -4,10 +4,10 @@ import { type RollbackArgs, undoRun } from '../../workflow/runs/rollback.ts'
 import { keptRun } from '../../workflow/runs/runFolder.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
-/** Undoes what a run changed, the last first, back to the point of no return: a plan like any other. */
+/** Undoes a run's changes in reverse order, back to its last irreversible step. */
 export async function rollback(args: RollbackArgs, io: Io): Promise<number> {
   const { code, undone } = await undoRun(args, io)
-  // It may hold hosts all the same.
+  // Even with nothing to undo, the run may still hold host locks.
   if (undone === 0) await releaseRun(keptRun(resolve(io.cwd, args.runsDir), args.run), 'ok', io)
   return code
 }

@@ -4,7 +4,7 @@ import { age } from '../../workflow/review/snapshot.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
-/** Shows a saved plan in any form, as it was made: no host is asked. @throws Quit when it was tampered with */
+/** Prints a saved plan in the requested format without contacting any host. Throws if the plan was tampered with. */
 export async function show(
   args: { readonly plan: string; readonly format: PlanFormat },
   io: Io,

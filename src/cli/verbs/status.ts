@@ -18,17 +18,17 @@ import { watch } from '../../workflow/review/watch.ts'
 export interface StatusArgs {
   readonly file: string
   readonly json: boolean
-  /** Look again and again, until Ctrl-C. */
+  /** Refreshes the status repeatedly until Ctrl-C. */
   readonly watch?: boolean
-  /** How long between two looks, '10s'. */
+  /** Interval between refreshes, such as '10s'. */
   readonly every?: string
-  /** Drills that were carried out from here. */
+  /** Folder of past drills, used to report overdue drills. */
   readonly drillsDir?: string
-  /** Try no push to the open registry. */
+  /** Skips the test push to the open-source registry. */
   readonly withoutPush?: true
 }
 
-/** What is there now. Hosts that cannot be asked are part of the answer. @returns a code that says how it is, see `exitOfStatus` */
+/** Prints the cluster's current health, including unreachable hosts. The exit code reflects the health. */
 export async function status(args: StatusArgs, io: Io): Promise<number> {
   const everySeconds = secondsOf(args.every ?? '10s', '--every')
   const playbook = await loadValidPlaybook(args.file, io)
@@ -38,7 +38,7 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
   const first = await readHosts(playbook, products, 'look', io)
   const { world, sessions } = first
   let seen: Survey | undefined = first.seen
-  const look = async (): Promise<StatusReport> => {
+  const collectReport = async (): Promise<StatusReport> => {
     const now =
       seen ??
       (await withRestorable(playbook, await survey(topology, digest, products, world, sessions), first, io))
@@ -52,18 +52,18 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
         () => undefined,
         () => undefined,
       )
-      const unread = new AbortController()
+      const outputClosed = new AbortController()
       process.stdout.once('error', () => {
-        unread.abort()
+        outputClosed.abort()
       })
-      const signal = AbortSignal.any([interrupt.signal, unread.signal])
+      const signal = AbortSignal.any([interrupt.signal, outputClosed.signal])
       try {
-        return exitOfStatus(await watch(look, { everySeconds, json: args.json, signal }, io))
+        return exitOfStatus(await watch(collectReport, { everySeconds, json: args.json, signal }, io))
       } finally {
         interrupt.release()
       }
     }
-    const report = await look()
+    const report = await collectReport()
     io.out(args.json ? statusDocument(report) : statusText(report, io.outPaint))
     if (!args.json) for (const command of report.next) io.err(`next: ${command}\n`)
     return exitOfStatus(report)

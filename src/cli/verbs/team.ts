@@ -20,13 +20,13 @@ interface One extends Place {
   readonly change: string
 }
 
-/** So many are listed. */
+/** Maximum number of changes to list. */
 const LISTED = 50
 const PAUSE_MS = 500
-/** A worker counts a signature within a second; longer than this nobody waits to hear of it. */
+/** Time to wait for a worker to register an approval, which normally takes under a second. */
 const COUNTED_MS = 10_000
 
-/** Asks the workers for a change. */
+/** Submits a change request for the team's workers to plan and apply. */
 export async function request(
   args: Place & {
     readonly file: string
@@ -53,29 +53,29 @@ export async function request(
       return exits.ok
     }
     for (let last = ''; ;) {
-      const seen = await requests.find(id)
-      const now = stageWords(seen)
+      const change = await requests.find(id)
+      const now = stageWords(change)
       if (now !== last) io.err(`${now}\n`)
       last = now
-      if (seen.code !== undefined) {
-        io.err(seen.said)
-        return seen.code
+      if (change.code !== undefined) {
+        io.err(change.said)
+        return change.code
       }
       await sleep(PAUSE_MS)
     }
   })
 }
 
-/** Signs the plan of a change, as `runbook approve` signs a file. */
+/** Approves a change request by signing its plan. */
 export async function approve(
   args: One & { readonly key?: string; readonly as?: string },
   io: Io,
 ): Promise<number> {
   return withRequests(args, io, async requests => {
-    const seen = await requests.find(args.change)
-    if (seen.stage !== 'to approve' || seen.plan === undefined)
-      throw new Quit('usage', `${args.change} waits for no approval: ${stageWords(seen)}`)
-    const saved = readSavedPlan(seen.plan)
+    const change = await requests.find(args.change)
+    if (change.stage !== 'to approve' || change.plan === undefined)
+      throw new Quit('usage', `${args.change} waits for no approval: ${stageWords(change)}`)
+    const saved = readSavedPlan(change.plan)
     io.err(`${planHead(reportOfSaved(saved), io.errPaint)}\n`)
     const by = args.as ?? localUser()
     const signature = signPlan(saved.digest, args.key ?? `${sshHome(io.env)}/.ssh/id_ed25519`, io)
@@ -84,7 +84,7 @@ export async function approve(
     const until = performance.now() + COUNTED_MS
     while (performance.now() < until) {
       const now = await requests.find(args.change)
-      if (now.counts !== seen.counts) {
+      if (now.counts !== change.counts) {
         io.err(`${stageWords(now)}\n`)
         return exits.ok
       }
@@ -95,7 +95,6 @@ export async function approve(
   })
 }
 
-/** Takes a change back. */
 export async function withdraw(args: One & { readonly as?: string }, io: Io): Promise<number> {
   return withRequests(args, io, async requests => {
     const { stage } = await requests.find(args.change)
@@ -111,25 +110,25 @@ export async function withdraw(args: One & { readonly as?: string }, io: Io): Pr
   })
 }
 
-/** The newest changes, and what schedules found last. */
+/** Lists the newest change requests and the latest result of each schedule. */
 export async function list(args: Place & { readonly json: boolean }, io: Io): Promise<number> {
   return withRequests(args, io, async requests => {
     const [changes, schedules] = [await requests.list(LISTED), await requests.schedules()]
     const lines = args.json
       ? [
-          ...changes.map(one => JSON.stringify({ format: 'runbook.change/1', ...one })),
-          ...schedules.map(one => JSON.stringify({ format: 'runbook.schedule/1', ...one })),
+          ...changes.map(change => JSON.stringify({ format: 'runbook.change/1', ...change })),
+          ...schedules.map(schedule => JSON.stringify({ format: 'runbook.schedule/1', ...schedule })),
         ]
       : [
-          ...table(changes.map(one => [one.id, one.by, one.file, stageWords(one)])),
-          ...table(schedules.map(one => [one.name, `${one.does} of ${one.file}`, foundWords(one)])),
+          ...table(changes.map(change => [change.id, change.by, change.file, stageWords(change)])),
+          ...table(schedules.map(schedule => [schedule.name, `${schedule.does} of ${schedule.file}`, foundWords(schedule)])),
         ]
     io.out(lines.map(line => `${line}\n`).join(''))
     return exits.ok
   })
 }
 
-/** One change with its plan. */
+/** Prints one change request with its plan. */
 export async function show(
   args: One & { readonly json: boolean; readonly out?: string },
   io: Io,
@@ -176,9 +175,9 @@ function stageWords({ stage, missing, code, digest }: Change): string {
   }
 }
 
-function foundWords({ wrong, endedAt }: Scheduled): string {
-  if (wrong === undefined || endedAt === undefined) return 'did not run yet'
-  return `${endedAt}: ${wrong.length === 0 ? 'all is well' : wrong.join('; ')}`
+function foundWords({ wrong: problems, endedAt }: Scheduled): string {
+  if (problems === undefined || endedAt === undefined) return 'did not run yet'
+  return `${endedAt}: ${problems.length === 0 ? 'all is well' : problems.join('; ')}`
 }
 
 async function withRequests<T>(args: Place, io: Io, use: (requests: Requests) => Promise<T>): Promise<T> {

@@ -2,7 +2,7 @@ import { databaseToServe } from '../../team/database.ts'
 import { work } from '../../team/worker.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
-/** Works for the team of this folder until it is told to stop. */
+/** Runs a team worker for the current folder until it is interrupted. */
 export async function start(
   args: { readonly database?: string; readonly approvalsFrom?: string },
   io: Io,

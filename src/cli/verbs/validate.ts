@@ -8,7 +8,7 @@ import { exits } from '../../workflow/terminal/exit.ts'
 import { rememberValues } from '../../workflow/terminal/givenValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
-/** Says all that is wrong with playbooks. No host is asked, and no secret is read but the key beside a certificate. */
+/** Reports all problems in the given playbooks. Contacts no host, and reads no secret except certificate keys. */
 export async function validate(
   args: { readonly file: string; readonly more?: readonly string[]; readonly json: boolean },
   io: Io,

@@ -6,36 +6,33 @@ import { each } from './each.ts'
 import { adviceOnRefusal, digestOf, type Part, partsOf } from './manifest.ts'
 import type { Registry } from './registry.ts'
 
-/** Layers of one image at once. */
+/** Number of layers of one image that are copied in parallel. */
 const LAYERS = 3
-/** An upload that broke is begun again so often. */
+/** Maximum number of attempts per layer upload. */
 const TRIES = 4
-/** Where so many layers are is remembered, to mount them in other repositories. */
+/** Number of layer locations to cache for cross-repository mounts. */
 const REMEMBERED = 50_000
-/** Lists may name lists; nobody nests them deeper. */
+/** Maximum nesting depth of manifest lists. */
 const DEEPEST = 4
 
-/** The first registry does not have all of an image, so nobody can pull it. */
+/** Thrown if an image is incomplete or corrupt in the source registry. */
 export class NotWhole extends Error {
   override readonly name = 'NotWhole'
 }
 
-/** Brings images over one by one. */
+/** Copies single images from one registry to another. */
 export interface Carrier {
-  /**
-   * Sends what the other registry misses of an image, then its manifest.
-   * @throws NotWhole, RegistryError
-   */
+  /** Uploads the layers that the target registry lacks, then the image's manifest. */
   readonly image: (repository: string, reference: string, digest: string) => Promise<void>
   readonly sentBytes: () => number
 }
 
 export function carrier(from: Registry, into: Registry): Carrier {
   let sent = 0
-  /** Repositories that can be pushed to. */
+  /** Repositories that have been created in the target registry. */
   const prepared = new Map<string, Promise<void>>()
-  /** By digest: the repository that has the layer, when it is there. */
-  const places = new Map<string, Promise<string | undefined>>()
+  /** Maps a layer digest to a target repository that already has the layer. */
+  const layerLocations = new Map<string, Promise<string | undefined>>()
 
   const prepare = (repository: string): Promise<void> => {
     const known = prepared.get(repository) ?? into.prepare(repository)
@@ -44,41 +41,41 @@ export function carrier(from: Registry, into: Registry): Carrier {
   }
   const blob = async (repository: string, part: Part): Promise<void> => {
     const { digest } = part
-    const before = places.get(digest)
-    const coming = (async () => {
-      // Another image may be sending it now.
+    const before = layerLocations.get(digest)
+    const transfer = (async () => {
+      // Wait for any upload of the same layer that is already in progress.
       const place = await before
       if (place === repository || (await into.hasBlob(repository, digest))) return repository
       if (place !== undefined && (await into.mount(repository, digest, place))) return repository
       await send(repository, part)
       return repository
     })()
-    places.delete(digest)
-    places.set(
+    layerLocations.delete(digest)
+    layerLocations.set(
       digest,
-      coming.catch(() => undefined),
+      transfer.catch(() => undefined),
     )
-    const [oldest] = places.keys()
-    if (places.size > REMEMBERED && oldest !== undefined) places.delete(oldest)
-    await coming
+    const [oldest] = layerLocations.keys()
+    if (layerLocations.size > REMEMBERED && oldest !== undefined) layerLocations.delete(oldest)
+    await transfer
   }
   const send = async (repository: string, { digest, isForeign }: Part): Promise<void> => {
     for (let left = TRIES - 1; ; left--) {
-      const given = await from.blob(repository, digest)
-      if (given === null) {
+      const download = await from.blob(repository, digest)
+      if (download === null) {
         if (isForeign) return
         throw new NotWhole(`${from.host} does not have its layer ${digest}`)
       }
-      const measured = hashed(given.body)
+      const measured = hashed(download.body)
       try {
-        await into.upload(repository, digest, measured.body, given.bytes)
+        await into.upload(repository, digest, measured.body, download.bytes)
         sent += measured.bytes()
         return
       } catch (error) {
-        given.body.destroy()
+        download.body.destroy()
         const broken = measured.broken()
-        // The other registry refuses what does not have its digest; here it is known who is to blame.
-        if (measured.isWhole(given.bytes) && digest.startsWith('sha256:') && measured.digest() !== digest)
+        // If the downloaded bytes do not match the digest, the source registry is at fault.
+        if (measured.isWhole(download.bytes) && digest.startsWith('sha256:') && measured.digest() !== digest)
           throw new NotWhole(`${from.host} gives other bytes for ${digest} than were pushed`)
         if (left > 0 && (broken !== undefined || mayPass(error))) continue
         if (broken === undefined) throw error
@@ -101,9 +98,9 @@ export function carrier(from: Registry, into: Registry): Carrier {
         'push the image again',
       )
     await prepare(repository)
-    // What a registry has a manifest of, it has whole.
+    // If the target already has the manifest, it also has all the layers.
     if ((await into.digestOf(repository, digest)) === null) {
-      for (const one of parts.manifests) await image(repository, one.digest, one.digest, depth + 1)
+      for (const child of parts.manifests) await image(repository, child.digest, child.digest, depth + 1)
       await each(parts.blobs, LAYERS, part => blob(repository, part))
     }
     await into.put(repository, reference, { ...manifest, digest }).catch((error: unknown) => {
@@ -118,37 +115,37 @@ export function carrier(from: Registry, into: Registry): Carrier {
   return { image, sentBytes: () => sent }
 }
 
-/** Another try may do better: the connection broke, the upload was forgotten, or the registry had a fault. */
+/** True for errors that a retry may fix, such as a broken connection, an expired upload or a server error. */
 function mayPass(error: unknown): boolean {
   if (!(error instanceof RegistryError)) return false
   const { status = 0 } = error
   return status === 0 || status >= 500 || [401, 404, 408, 416, 429].includes(status)
 }
 
-/** The same bytes, measured on their way. */
-function hashed(given: Readable): {
+/** Passes a stream through while counting and hashing its bytes. */
+function hashed(source: Readable): {
   readonly body: Readable
   readonly bytes: () => number
   readonly digest: () => string
   readonly isWhole: (expected: number | undefined) => boolean
-  /** Why they ended too early; undefined: it was not for them. */
+  /** Returns the error of the source stream, if it failed. */
   readonly broken: () => Error | undefined
 } {
   const hash = createHash('sha256')
   let bytes = 0
   let isEnded = false
   let broken: Error | undefined
-  given.once('error', (error: Error) => {
+  source.once('error', (error: Error) => {
     broken = error
   })
   const body = new PassThrough()
   pipeline(
-    given,
-    async function* (pieces: AsyncIterable<Buffer>) {
-      for await (const piece of pieces) {
-        hash.update(piece)
-        bytes += piece.length
-        yield piece
+    source,
+    async function* (chunks: AsyncIterable<Buffer>) {
+      for await (const chunk of chunks) {
+        hash.update(chunk)
+        bytes += chunk.length
+        yield chunk
       }
       isEnded = true
     },

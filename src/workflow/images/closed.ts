@@ -3,15 +3,14 @@ import { passedMs } from '../../run/world.ts'
 import { openRegistry, type Registry } from './registry.ts'
 import type { WireOptions } from './wire.ts'
 
-/** Members read a new setting one after another, and may restart for it. */
+/** Time allowed for all registry replicas to pick up the read-only setting, which may involve restarts. */
 const WITHIN_MS = 120_000
 const PAUSE_MS = 500
 
 /**
- * Waits until no member takes a push: what a setting says counts for nothing while one of them has not read it. A member that does not answer takes
- * none, and reads the setting when it starts.
- * @param from the registry, open: any of its repositories is tried
- * @throws RegistryError when one still takes pushes after two minutes
+ * Waits until every registry replica rejects pushes, and throws after two minutes. A replica that is down counts as
+ * read-only, because it reads the setting at startup.
+ * @param from open client for the registry, used to pick a repository for the test
  */
 export async function refusesPushes(
   registry: OpenImageRegistry,
@@ -40,18 +39,18 @@ async function takesPushes(
   repository: string,
   options: WireOptions,
 ): Promise<boolean> {
-  let open: Registry | undefined
+  let client: Registry | undefined
   try {
-    open = await openRegistry(member, { ...options, most: 1, waitMs: 0 })
-    return await open.takesPushes(repository)
+    client = await openRegistry(member, { ...options, most: 1, waitMs: 0 })
+    return await client.takesPushes(repository)
   } catch (error) {
     if (!(error instanceof RegistryError)) throw error
-    // It restarts: whether it takes pushes then is seen when it answers again.
+    // A 5xx status means the replica is restarting, so keep polling.
     if (error.status !== undefined && error.status >= 500) return true
     if (error.isDown) return false
     throw error
   } finally {
-    await open?.close()
+    await client?.close()
   }
 }
 

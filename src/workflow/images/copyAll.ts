@@ -16,13 +16,12 @@ import { type LeftBehind, leftBehind } from './leftBehind.ts'
 
 const ASK_AT_ONCE = 8
 
-/** Both registries, reached. */
+/** Operations on the source and target registry of a migration. */
 export interface Opened {
   readonly what: OpenImageCopy
-  /** Images that services name by digest; undefined: the manager could not tell. */
+  /** Images that swarm services refer to by digest. Undefined if the manager could not list them. */
   readonly used: readonly string[] | undefined
   readonly behind: () => Promise<LeftBehind>
-  /** @param onState called often */
   readonly copy: (options: {
     readonly look?: boolean
     readonly signal?: AbortSignal
@@ -31,8 +30,8 @@ export interface Opened {
 }
 
 /**
- * Reads whom clients are led to, which images services use, and who signs DTR's certificate; changes nothing on any host.
- * @throws Quit where clients push to the open registry already: older images would replace newer ones
+ * Gathers the addresses, certificates and in-use images needed for a migration, without changing any host. Throws if
+ * clients already push to the new registry, because copying would overwrite newer images.
  */
 export async function openBoth(
   { old, young, spec }: BothPlaybooks,
@@ -46,7 +45,7 @@ export async function openBoth(
   const logins = [into.login, wanted.ucp.adminPassword]
   const { world, sessions, seen } = await readHosts(old, products, 'look', io, undefined, logins)
   try {
-    // Images come through any replica that is up.
+    // Unreachable replicas are acceptable, since any running replica can serve the images.
     requireReachable(
       seen,
       wanted.dtr.replicas.map(({ host }) => host),
@@ -78,9 +77,9 @@ function copierOf({ copyImages }: World): NonNullable<World['copyImages']> {
   return copyImages
 }
 
-async function orQuit<T>(doing: Promise<T>): Promise<T> {
+async function orQuit<T>(operation: Promise<T>): Promise<T> {
   try {
-    return await doing
+    return await operation
   } catch (error) {
     if (error instanceof RegistryError) throw new Quit('unreachable', error.message, error.help)
     if (error instanceof Unbound)

@@ -13,23 +13,26 @@ import { refusesPushes } from './closed.ts'
 import { openRegistry, type Registry } from './registry.ts'
 
 const PARALLEL = 8
-/** Layers of one image at once. */
+/** Number of connections per image, matching the number of layers copied in parallel. */
 const CONNECTIONS = 3
-/** So many images fail one after another: it is the registry that fails. */
+/** Number of consecutive server failures after which the whole copy is aborted. */
 const MOST_IN_A_ROW = 25
-/** Of what only the other registry has, so many are named; the number is told. */
+/** Maximum number of target-only tags to list in the result. */
 const NAMED = 1000
 
-/** One image to be looked at. */
+/** One image to compare and, if necessary, copy. */
 interface Job {
   readonly repository: string
-  /** A tag, or the digest of an image that has none. */
+  /** A tag, or the digest of an untagged image. */
   readonly reference: string
-  /** The other registry has a tag of that name. */
+  /** True if the target registry may already have this reference. */
   readonly isThere: boolean
 }
 
-/** Copies between real registries. @param waitMs how long one call may wait for a registry that has too much to do */
+/**
+ * Creates the function that copies images between real registries.
+ * @param waitMs maximum time that one request waits for an overloaded registry
+ */
 export function imageCopier(clock: Clock, waitMs?: number): CopyImages {
   return async (what, options = {}) => {
     const { parallel = PARALLEL, signal } = options
@@ -63,98 +66,98 @@ async function pass(
   const skipped = new Set(except)
   const repositories: string[] = []
   for await (const name of from.repositories()) if (!skipped.has(name)) repositories.push(name)
-  const carry = carrier(from, into)
-  const sums = { images: 0, same: 0, copied: 0, compared: 0 }
+  const transfer = carrier(from, into)
+  const totals = { images: 0, same: 0, copied: 0, compared: 0 }
   const left = { failed: [] as ImageLeft[], broken: [] as ImageLeft[] }
   const others: string[] = []
   let done = 0
-  let inARow = 0
-  const tell = (): void =>
+  let consecutiveFailures = 0
+  const reportProgress = (): void =>
     onState?.({
       repositories: { done, all: repositories.length },
-      images: sums.images,
-      copied: sums.copied,
-      bytes: carry.sentBytes(),
+      images: totals.images,
+      copied: totals.copied,
+      bytes: transfer.sentBytes(),
     })
 
-  const one = async ({ repository, reference, isThere }: Job): Promise<void> => {
+  const copyImage = async ({ repository, reference, isThere }: Job): Promise<void> => {
     signal?.throwIfAborted()
     const wanted = await from.digestOf(repository, reference)
-    // Deleted since it was listed.
+    // The image was deleted after it was listed.
     if (wanted === null) {
       if (!reference.includes(':')) return
       throw new NotWhole('the first registry does not have it any more')
     }
-    sums.images++
+    totals.images++
     if (isThere && (await into.digestOf(repository, reference)) === wanted) {
-      sums.same++
-      sums.compared++
+      totals.same++
+      totals.compared++
       return
     }
     if (!look) {
-      await carry.image(repository, reference, wanted)
+      await transfer.image(repository, reference, wanted)
       const now = await into.digestOf(repository, reference)
       if (now !== wanted)
         throw new RegistryError(
           `it has digest ${now ?? 'none'} in ${into.host}, and ${wanted} in ${from.host}`,
           'somebody else may push there',
         )
-      sums.compared++
+      totals.compared++
     }
-    sums.copied++
+    totals.copied++
   }
-  const tried = async (job: Job): Promise<void> => {
+  const copyAndRecordFailure = async (job: Job): Promise<void> => {
     const image = `${job.repository}${job.reference.includes(':') ? '@' : ':'}${job.reference}`
     try {
-      await one(job)
-      inARow = 0
+      await copyImage(job)
+      consecutiveFailures = 0
     } catch (error) {
       if (signal?.aborted === true || (error instanceof RegistryError && error.isGeneral)) throw error
       if (error instanceof NotWhole) left.broken.push({ image, why: error.message })
       else {
         left.failed.push({ image, why: (error as Error).message })
-        if (isFault(error) && ++inARow >= MOST_IN_A_ROW)
+        if (isFault(error) && ++consecutiveFailures >= MOST_IN_A_ROW)
           throw new RegistryError(
-            `${String(inARow)} images in a row could not be copied; the last one: ${image}: ${(error as Error).message}`,
+            `${String(consecutiveFailures)} images in a row could not be copied; the last one: ${image}: ${(error as Error).message}`,
             'mend that, then give the same command again: what was copied stays',
             { isGeneral: true },
           )
       }
     }
-    tell()
+    reportProgress()
   }
 
   async function* jobs(): AsyncIterable<Job> {
     for (const repository of repositories) {
-      const there = new Set<string>()
-      for await (const tag of into.tags(repository)) there.add(tag)
+      const targetTags = new Set<string>()
+      for await (const tag of into.tags(repository)) targetTags.add(tag)
       for await (const reference of from.tags(repository)) {
-        const isThere = there.delete(reference)
+        const isThere = targetTags.delete(reference)
         if (!skipped.has(`${repository}:${reference}`)) yield { repository, reference, isThere }
       }
-      for (const tag of there) {
+      for (const tag of targetTags) {
         if (others.length < NAMED) others.push(`${repository}:${tag}`)
       }
       done++
-      tell()
+      reportProgress()
     }
     for (const image of also) {
       const [repository = '', reference = ''] = image.split('@')
       if (!skipped.has(repository)) yield { repository, reference, isThere: true }
     }
   }
-  await each(jobs(), parallel, tried)
+  await each(jobs(), parallel, copyAndRecordFailure)
   return {
     repositories: repositories.length,
-    ...sums,
-    bytes: carry.sentBytes(),
+    ...totals,
+    bytes: transfer.sentBytes(),
     failed: left.failed.sort(byName),
     broken: left.broken.sort(byName),
     others: others.sort(),
   }
 }
 
-/** It was the registry's fault, and not that of this image or of the rights to it. */
+/** True for connection and server errors, as opposed to problems with one image or its permissions. */
 function isFault(error: unknown): boolean {
   return error instanceof RegistryError && (error.status === undefined || error.status >= 500)
 }

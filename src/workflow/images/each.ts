@@ -1,29 +1,29 @@
 /**
- * Does the work for each item, so many at a time, and takes the next item only when there is room for it.
- * @throws the first error, when what was under way has ended; nothing new is begun after it
+ * Runs an async function on each item with limited concurrency. After a failure, starts no new items, waits for the
+ * running ones and rethrows.
  */
 export async function each<T>(
   items: Iterable<T> | AsyncIterable<T>,
-  most: number,
+  concurrency: number,
   work: (item: T) => Promise<void>,
 ): Promise<void> {
-  const waiting = (async function* () {
+  const queue = (async function* () {
     yield* items
   })()
-  let isBroken = false
+  let hasFailed = false
   const worker = async (): Promise<void> => {
     try {
       for (;;) {
-        const next = await waiting.next()
-        if (next.done === true || isBroken) return
+        const next = await queue.next()
+        if (next.done === true || hasFailed) return
         await work(next.value)
       }
     } catch (error) {
-      isBroken = true
+      hasFailed = true
       throw error
     }
   }
-  const ended = await Promise.allSettled(Array.from({ length: most }, worker))
-  const failed = ended.find(one => one.status === 'rejected')
+  const results = await Promise.allSettled(Array.from({ length: concurrency }, worker))
+  const failed = results.find(result => result.status === 'rejected')
   if (failed) throw failed.reason
 }

@@ -7,9 +7,9 @@ import { consent } from '../terminal/consent.ts'
 import { exits, Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 
-/** What a change of registries is told. */
+/** Arguments for `migrate --cutover` and `migrate --back`. */
 export interface GoOverArgs extends RunArgs {
-  /** The open registry's playbook, as it was named. */
+  /** Path of the open-source registry's playbook, as the user typed it. */
   readonly to: string
   readonly way: 'cutover' | 'back'
   readonly except: readonly string[]
@@ -17,8 +17,8 @@ export interface GoOverArgs extends RunArgs {
 }
 
 /**
- * Leads the clients of DTR to the open registry, or back: an ordinary plan, shown, agreed to and run under a journal. Whatever ends it before clients
- * are led elsewhere, pushes are taken again at once.
+ * Switches clients from DTR to the open-source registry, or back. If the run stops before the switch, it is rolled back
+ * so that pushes work again.
  */
 export async function goOver(both: BothPlaybooks, args: GoOverArgs, io: Io): Promise<number> {
   const { old, young, spec } = both
@@ -37,8 +37,8 @@ export async function goOver(both: BothPlaybooks, args: GoOverArgs, io: Io): Pro
   )
   if (code !== exits.ok || args.dryRun) return code
   const members = Object.entries(servedBy(young, spec)).map(([name, at]) => `      ${name}: ${at}`)
-  const say = args.output === 'json' ? io.err : io.out
-  say(
+  const print = args.output === 'json' ? io.err : io.out
+  print(
     way === 'cutover'
       ? `write this into ${old.file}, or apply refuses to lead the clients back (RB1061):\n  loadBalancer:\n    dtr:\n      servedBy:\n${members.map(line => `  ${line}`).join('\n')}\n`
       : `take 'loadBalancer.dtr.servedBy' out of ${old.file}, if it is there\n`,
@@ -46,7 +46,7 @@ export async function goOver(both: BothPlaybooks, args: GoOverArgs, io: Io): Pro
   return code
 }
 
-/** Clients go on using DTR's name: the open registry has to have a certificate for it. @throws Quit */
+/** Checks that the new registry's certificate covers DTR's host name, which clients keep using after the cutover. */
 function requireSameName({ old, young, spec }: BothPlaybooks, to: string): void {
   const url = old.topology.dtr?.externalUrl ?? ''
   const name = new URL(url).host
@@ -57,13 +57,13 @@ function requireSameName({ old, young, spec }: BothPlaybooks, to: string): void 
       `give it 'certificates' in ${to} for ${name}, and apply that`,
     )
   const { loadBalancer: _, ...alone } = young
-  const wrong = ownCertificates({ ...alone, registry: { ...spec, externalUrl: url } }, old.folder).filter(
+  const errors = ownCertificates({ ...alone, registry: { ...spec, externalUrl: url } }, old.folder).filter(
     ({ severity, path }) => severity === 'error' && path[0] === 'registry',
   )
-  if (wrong.length === 0) return
+  if (errors.length === 0) return
   throw new Quit(
     'refused',
-    `the clients of ${name} would not trust the open registry\n${wrong.map(({ code, message }) => `  ${code}: ${message}`).join('\n')}`,
+    `the clients of ${name} would not trust the open registry\n${errors.map(({ code, message }) => `  ${code}: ${message}`).join('\n')}`,
     `have a certificate issued for both names, write it into ${to}, and apply that`,
   )
 }

@@ -4,30 +4,30 @@ import { each } from './each.ts'
 import { openRegistry } from './registry.ts'
 import type { WireOptions } from './wire.ts'
 
-/** What of a repository does not come along, by name. */
+/** Repository settings of one kind that the migration does not copy. */
 export interface Left {
   readonly what: string
   readonly repository: string
   readonly names: readonly string[]
 }
 
-/** All that copying images leaves behind. */
+/** All data that copying the images does not migrate. */
 export interface LeftBehind {
   readonly left: readonly Left[]
-  /** What could not be listed, and what the registry answered. */
+  /** Kinds of data that could not be listed, with the HTTP status of the failed request. */
   readonly untold: readonly { readonly what: string; readonly code: number }[]
 }
 
-/** Asks a registry with an API of its own what else it keeps of its repositories. @throws RegistryError when it cannot be asked at all */
-export async function leftBehind(given: OpenImageRegistry, options: WireOptions): Promise<LeftBehind> {
-  const { repositories: base } = given
+/** Lists the per-repository data in DTR's own API that the migration does not copy. */
+export async function leftBehind(source: OpenImageRegistry, options: WireOptions): Promise<LeftBehind> {
+  const { repositories: base } = source
   if (base === undefined) return { left: [], untold: [] }
-  const registry = await openRegistry(given, options)
+  const registry = await openRegistry(source, options)
   const left: Left[] = []
   const untold = new Map<string, number>()
   const ask = async (repository: string, extra: Extra): Promise<void> => {
     const answer = await registry.own(`${base}/${repository}/${extra.path}?pageSize=100`)
-    // A repository of a person has no teams, and says so by an error.
+    // Repositories owned by a user have no teams, which DTR reports with status 400.
     if ('code' in answer && answer.code === 400) return
     const lists = 'code' in answer ? [undefined] : answer.pages.map(page => namesIn(extra, page))
     const names = lists.flatMap(list => list ?? [])

@@ -1,27 +1,30 @@
 import { createHash } from 'node:crypto'
 
-/** A manifest exactly as a registry gave it. */
+/** An image manifest with the exact bytes that the registry returned. */
 export interface Manifest {
   readonly digest: string
   readonly type: string
   readonly bytes: Buffer
 }
 
-/** Something that a manifest names. */
+/** A blob or child manifest that a manifest refers to. */
 export interface Part {
   readonly digest: string
   readonly bytes?: number
-  /** It may be had elsewhere, and registries need not have it: base layers of Windows. */
+  /** True for layers hosted outside the registry, such as Windows base layers. */
   readonly isForeign: boolean
 }
 
-/** What has to be in a registry before it takes a manifest. */
+/** The blobs and child manifests that a registry must have before it accepts a manifest. */
 export interface Parts {
   readonly manifests: readonly Part[]
   readonly blobs: readonly Part[]
 }
 
-/** Every kind of manifest, in the order of preference. A registry converts what is not asked for, and then its digest is another. */
+/**
+ * All manifest media types, most preferred first. A registry converts manifests of unlisted types, which changes their
+ * digest.
+ */
 export const MANIFEST_TYPES = [
   'application/vnd.oci.image.index.v1+json',
   'application/vnd.docker.distribution.manifest.list.v2+json',
@@ -32,10 +35,13 @@ export const MANIFEST_TYPES = [
   'application/vnd.docker.distribution.manifest.v1+json',
 ] as const
 
-/** Digests stand in addresses: nothing else may come from a manifest. */
+/** Strict digest format. Digests from manifests end up in URLs, so anything else is rejected. */
 const DIGEST = /^[a-z0-9]+(?:[+._-][a-z0-9]+)*:[a-f0-9]{32,}$/
 
-/** Returns the digest of a manifest. Signatures of schema 1 do not count: registries sign such a manifest anew for each request. */
+/**
+ * Computes a manifest's digest. Schema 1 signatures are excluded, because registries sign the manifest again for each
+ * request.
+ */
 export function digestOf(bytes: Buffer): string {
   return `sha256:${createHash('sha256')
     .update(signedPayload(bytes) ?? bytes)
@@ -43,8 +49,8 @@ export function digestOf(bytes: Buffer): string {
 }
 
 /**
- * Returns a signed manifest of schema 1 without its signatures; undefined for any other manifest. The protected header of a signature says
- * how many bytes were signed, and which bytes followed them.
+ * Returns a signed schema 1 manifest without its signatures, or undefined for other manifests. The signature's
+ * protected header gives the payload's length and its closing bytes.
  */
 function signedPayload(bytes: Buffer): Buffer | undefined {
   const manifest = read(bytes)
@@ -57,7 +63,7 @@ function signedPayload(bytes: Buffer): Buffer | undefined {
   return Buffer.concat([bytes.subarray(0, formatLength), Buffer.from(formatTail, 'base64url')])
 }
 
-/** Returns advice for a manifest that a registry may refuse because of its kind; undefined for an ordinary one. */
+/** Returns advice for manifest types that a registry may reject, or undefined for ordinary manifests. */
 export function adviceOnRefusal({ bytes }: Pick<Manifest, 'bytes'>): string | undefined {
   if (read(bytes)?.['schemaVersion'] === 1)
     return 'the image has a manifest of schema 1, which registry 3 refuses: apply the new playbook with version 2.8, or pull the image and push it again'
@@ -66,17 +72,14 @@ export function adviceOnRefusal({ bytes }: Pick<Manifest, 'bytes'>): string | un
   return undefined
 }
 
-/**
- * What a manifest of any kind names: lists and indexes name manifests; images and artefacts name blobs. Each once.
- * @returns undefined when it is no manifest
- */
+/** Lists the unique child manifests and blobs that a manifest refers to. Returns undefined if the manifest is malformed. */
 export function partsOf({ bytes }: Pick<Manifest, 'bytes'>): Parts | undefined {
-  const given = read(bytes)
-  if (given === undefined) return undefined
-  const { manifests = [], config, layers = [], blobs = [], fsLayers = [] } = given
-  // Schema 1 names its layers by another member.
-  const old = listed(fsLayers)?.map(one => ({ digest: (one as { readonly blobSum?: unknown }).blobSum }))
-  const lists = [listed(manifests), listed(layers), listed(blobs), old]
+  const document = read(bytes)
+  if (document === undefined) return undefined
+  const { manifests = [], config, layers = [], blobs = [], fsLayers = [] } = document
+  // Schema 1 lists its layers under `fsLayers`.
+  const schema1Layers = listed(fsLayers)?.map(layer => ({ digest: (layer as { readonly blobSum?: unknown }).blobSum }))
+  const lists = [listed(manifests), listed(layers), listed(blobs), schema1Layers]
   if (lists.some(list => list === undefined)) return undefined
   const [named = [], ...others] = lists
   const found = {
@@ -101,18 +104,18 @@ function listed(value: unknown): readonly unknown[] | undefined {
   return Array.isArray(value) ? value : undefined
 }
 
-/** Undefined when one of them is none. */
-function once(given: readonly unknown[]): readonly Part[] | undefined {
-  const found = new Map<string, Part>()
-  for (const one of given) {
-    if (typeof one !== 'object' || one === null) return undefined
-    const { digest, size, urls } = one as { readonly [member: string]: unknown }
+/** Parses content descriptors and removes duplicates. Returns undefined if any descriptor is invalid. */
+function once(descriptors: readonly unknown[]): readonly Part[] | undefined {
+  const parts = new Map<string, Part>()
+  for (const descriptor of descriptors) {
+    if (typeof descriptor !== 'object' || descriptor === null) return undefined
+    const { digest, size, urls } = descriptor as { readonly [member: string]: unknown }
     if (typeof digest !== 'string' || !DIGEST.test(digest)) return undefined
-    found.set(digest, {
+    parts.set(digest, {
       digest,
       ...(typeof size === 'number' && { bytes: size }),
       isForeign: Array.isArray(urls) && urls.length > 0,
     })
   }
-  return [...found.values()]
+  return [...parts.values()]
 }

@@ -5,18 +5,18 @@ import { adviceOnRefusal, digestOf, type Manifest, MANIFEST_TYPES } from './mani
 import { type Call, type Reply, type WireOptions, wireTo } from './wire.ts'
 
 /**
- * What copying needs of a registry, by the distribution API. `null` is *there is none*; whatever could not be told is thrown as RegistryError.
+ * Client for the registry API, covering what image copying needs. Methods return null for "not found" and throw
+ * `RegistryError` for other failures.
  * @see https://distribution.github.io/distribution/spec/api/
  */
 export interface Registry {
   readonly host: string
-  /** 'team/app' of all, page by page. */
+  /** Lists all repository names, such as 'team/app'. */
   readonly repositories: () => AsyncIterable<string>
-  /** Of a repository that nobody has pushed to: none. */
+  /** Lists a repository's tags. Yields nothing if the repository does not exist. */
   readonly tags: (repository: string) => AsyncIterable<string>
-  /** @param reference a tag or a digest */
+  /** Returns the manifest digest for a tag or digest. */
   readonly digestOf: (repository: string, reference: string) => Promise<string | null>
-  /** Its bytes have the digest that it names. */
   readonly manifest: (repository: string, digest: string) => Promise<Manifest | null>
   readonly put: (repository: string, reference: string, manifest: Manifest) => Promise<void>
   readonly hasBlob: (repository: string, digest: string) => Promise<boolean>
@@ -24,31 +24,31 @@ export interface Registry {
     repository: string,
     digest: string,
   ) => Promise<{ readonly body: Readable; readonly bytes?: number } | null>
-  /** Whether it would take a push now. Begins none. */
+  /** Tests whether the registry accepts pushes by starting an upload and cancelling it. */
   readonly takesPushes: (repository: string) => Promise<boolean>
-  /** Takes a blob over from another repository. False: it has to be sent. */
+  /** Mounts a blob from another repository. Returns false if the blob must be uploaded instead. */
   readonly mount: (repository: string, digest: string, from: string) => Promise<boolean>
-  /** The registry compares the digest. @param bytes how many there will be */
+  /** Uploads a blob, which the registry verifies against the digest. */
   readonly upload: (repository: string, digest: string, body: Readable, bytes?: number) => Promise<void>
-  /** All pages of a document of its own API, each as JSON; the code where it is not 200. */
+  /** Fetches all pages of a JSON resource from DTR's own API. Returns the status code on failure. */
   readonly own: (path: string) => Promise<{ readonly pages: readonly unknown[] } | { readonly code: number }>
-  /** Sees to it that a repository can be pushed to, where the registry wants to be told of it. */
+  /** Creates the repository if the registry requires that before a push, as DTR does. */
   readonly prepare: (repository: string) => Promise<void>
   readonly close: () => Promise<void>
 }
 
 const PAGE = 500
-/** An object store moves a large layer to its place before the registry answers. */
+/** Timeout for an upload's response. Object stores can take minutes to move a large layer into place. */
 const STORED_MS = 900_000
 
-/** @throws RegistryError when no member answers, or the login is not known */
-export async function openRegistry(given: OpenImageRegistry, options: WireOptions): Promise<Registry> {
-  const wire = await wireTo(given, options)
-  const { host } = new URL(given.url)
-  const door = doorOf(wire, given, options.clock)
-  const asked = asker(door, host)
+/** Connects and logs in to a registry. Throws `RegistryError` if it is unreachable or rejects the login. */
+export async function openRegistry(config: OpenImageRegistry, options: WireOptions): Promise<Registry> {
+  const wire = await wireTo(config, options)
+  const { host } = new URL(config.url)
+  const client = doorOf(wire, config, options.clock)
+  const request = asker(client, host)
   try {
-    const { reply } = await asked('all', { method: 'GET', at: '/v2/' }, [200])
+    const { reply } = await request('all', { method: 'GET', at: '/v2/' }, [200])
     await reply.body.dump()
   } catch (error) {
     await wire.close()
@@ -57,34 +57,34 @@ export async function openRegistry(given: OpenImageRegistry, options: WireOption
   return {
     host,
     repositories: () =>
-      given.repositories === undefined
-        ? pages(asked, 'all', `/v2/_catalog?n=${String(PAGE)}`, 'repositories')
-        : ownNames(asked, given.repositories),
+      config.repositories === undefined
+        ? pages(request, 'all', `/v2/_catalog?n=${String(PAGE)}`, 'repositories')
+        : ownNames(request, config.repositories),
     async *tags(repository) {
-      // One that wants to be told of a repository lets nobody ask for the tags of another.
-      if (given.repositories !== undefined && !(await knows(asked, given.repositories, repository))) return
-      yield* pages(asked, `${repository} pull`, `/v2/${repository}/tags/list?n=${String(PAGE)}`, 'tags')
+      // DTR denies tag requests for repositories that do not exist, so check for the repository first.
+      if (config.repositories !== undefined && !(await knows(request, config.repositories, repository))) return
+      yield* pages(request, `${repository} pull`, `/v2/${repository}/tags/list?n=${String(PAGE)}`, 'tags')
     },
-    ...manifests(asked),
-    ...blobs(asked),
+    ...manifests(request),
+    ...blobs(request),
     prepare: repository =>
-      given.repositories === undefined ? Promise.resolve() : create(asked, given.repositories, repository),
-    own: path => documents(door, path),
+      config.repositories === undefined ? Promise.resolve() : create(request, config.repositories, repository),
+    own: path => documents(client, path),
     close: () => wire.close(),
   }
 }
 
-/** @param good the codes that are an answer; any other is thrown with the registry's own words */
+/** Sends a request, and throws the registry's error message unless the status is one of the expected codes. */
 type Ask = (purpose: string, call: Call, good: readonly number[]) => Promise<{ readonly reply: Reply }>
 
-function asker(door: Door, host: string): Ask {
-  return async (purpose, call, good) => {
-    const reply = await door.call(purpose, call)
-    if (good.includes(reply.status)) return { reply }
-    const said = wordsOf(await reply.body.text())
+function asker(client: Door, host: string): Ask {
+  return async (purpose, call, expectedStatuses) => {
+    const reply = await client.call(purpose, call)
+    if (expectedStatuses.includes(reply.status)) return { reply }
+    const detail = wordsOf(await reply.body.text())
     const { pathname } = new URL(call.at, 'http://registry')
     throw new RegistryError(
-      `${host} answers ${String(reply.status)} to ${call.method} ${pathname}${said === '' ? '' : `: ${said}`}`,
+      `${host} answers ${String(reply.status)} to ${call.method} ${pathname}${detail === '' ? '' : `: ${detail}`}`,
       helpFor(reply.status),
       { status: reply.status },
     )
@@ -98,27 +98,27 @@ function helpFor(status: number): string {
   return 'its log says more'
 }
 
-/** A page of what a registry gives in pieces. */
+/** One page of a paginated response. */
 interface Page {
   readonly at: string
   readonly status: number
   readonly text: string
 }
 
-/** All pages, by the header Link, or by X-Next-Page-Start, which one product has instead. One that is named again would never end. */
-async function* followed(get: (at: string) => Promise<Reply>, first: string): AsyncIterable<Page> {
-  const seen = new Set<string>()
-  for (let at: string | undefined = first; at !== undefined && !seen.has(at);) {
-    seen.add(at)
+/** Fetches all pages by following the `Link` header, or DTR's `X-Next-Page-Start`. Stops if a page URL repeats. */
+async function* followed(get: (path: string) => Promise<Reply>, first: string): AsyncIterable<Page> {
+  const visited = new Set<string>()
+  for (let at: string | undefined = first; at !== undefined && !visited.has(at);) {
+    visited.add(at)
     const reply: Reply = await get(at)
     yield { at, status: reply.status, text: await reply.body.text() }
     at = nextOf(reply.headers, at)
   }
 }
 
-async function* pages(ask: Ask, purpose: string, first: string, member: string): AsyncIterable<string> {
+async function* pages(request: Ask, purpose: string, first: string, member: string): AsyncIterable<string> {
   const get = async (at: string): Promise<Reply> =>
-    (await ask(purpose, { method: 'GET', at }, [200, 404])).reply
+    (await request(purpose, { method: 'GET', at }, [200, 404])).reply
   for await (const { at, status, text } of followed(get, first)) {
     if (status === 404) return
     const names = listIn(text, member)
@@ -133,30 +133,30 @@ async function* pages(ask: Ask, purpose: string, first: string, member: string):
 function listIn(text: string, member: string): readonly unknown[] | undefined {
   try {
     const list = (JSON.parse(text) as { readonly [name: string]: unknown })[member]
-    // A repository without tags has null here.
+    // The registry returns null for a repository without tags.
     return list === null ? [] : Array.isArray(list) ? list : undefined
   } catch {
     return undefined
   }
 }
 
-function nextOf(headers: Headers, now: string): string | undefined {
+function nextOf(headers: Headers, currentPath: string): string | undefined {
   const [, link] = /<([^>]+)>\s*;[^,]*\brel="?next\b/i.exec(headers.get('link') ?? '') ?? []
-  const here = new URL(now, 'http://registry')
-  // Only the path counts: behind something that speaks TLS for it, a registry names the wrong scheme and host.
+  const url = new URL(currentPath, 'http://registry')
+  // Use only the path, because a registry behind a TLS proxy reports the wrong scheme and host.
   if (link !== undefined) {
-    const { pathname, search } = new URL(link, here)
+    const { pathname, search } = new URL(link, url)
     return `${pathname}${search}`
   }
   const start = headers.get('x-next-page-start')
   if (start === null || start === '') return undefined
-  here.searchParams.set('pageStart', start)
-  return `${here.pathname}${here.search}`
+  url.searchParams.set('pageStart', start)
+  return `${url.pathname}${url.search}`
 }
 
-/** Repositories as an API of the registry's own lists them: by namespace and name. */
-async function* ownNames(ask: Ask, path: string): AsyncIterable<string> {
-  const get = async (at: string): Promise<Reply> => (await ask(OWN_API, { method: 'GET', at }, [200])).reply
+/** Lists repositories as 'namespace/name' through DTR's own API. */
+async function* ownNames(request: Ask, path: string): AsyncIterable<string> {
+  const get = async (at: string): Promise<Reply> => (await request(OWN_API, { method: 'GET', at }, [200])).reply
   for await (const { at, text } of followed(get, `${path}?pageSize=${String(PAGE)}`)) {
     const list = listIn(text, 'repositories')
     if (list === undefined)
@@ -167,37 +167,37 @@ async function* ownNames(ask: Ask, path: string): AsyncIterable<string> {
           isGeneral: true,
         },
       )
-    for (const one of list) {
-      const { namespace, name } = one as { readonly namespace?: string; readonly name?: string }
+    for (const entry of list) {
+      const { namespace, name } = entry as { readonly namespace?: string; readonly name?: string }
       if (namespace !== undefined && name !== undefined) yield `${namespace}/${name}`
     }
   }
 }
 
-async function documents(door: Door, path: string): ReturnType<Registry['own']> {
-  const found: unknown[] = []
-  const get = (at: string): Promise<Reply> => door.call(OWN_API, { method: 'GET', at })
+async function documents(client: Door, path: string): ReturnType<Registry['own']> {
+  const results: unknown[] = []
+  const get = (at: string): Promise<Reply> => client.call(OWN_API, { method: 'GET', at })
   for await (const { status, text } of followed(get, path)) {
     if (status !== 200) return { code: status }
     try {
-      found.push(JSON.parse(text))
+      results.push(JSON.parse(text))
     } catch {
       return { code: 0 }
     }
   }
-  return { pages: found }
+  return { pages: results }
 }
 
-async function knows(ask: Ask, path: string, repository: string): Promise<boolean> {
-  const { reply } = await ask(OWN_API, { method: 'GET', at: `${path}/${repository}` }, [200, 404])
+async function knows(request: Ask, path: string, repository: string): Promise<boolean> {
+  const { reply } = await request(OWN_API, { method: 'GET', at: `${path}/${repository}` }, [200, 404])
   await reply.body.dump()
   return reply.status === 200
 }
 
-async function create(ask: Ask, path: string, repository: string): Promise<void> {
-  if (await knows(ask, path, repository)) return
+async function create(request: Ask, path: string, repository: string): Promise<void> {
+  if (await knows(request, path, repository)) return
   const [namespace = '', ...rest] = repository.split('/')
-  const made = await ask(
+  const created = await request(
     OWN_API,
     {
       method: 'POST',
@@ -207,14 +207,14 @@ async function create(ask: Ask, path: string, repository: string): Promise<void>
     },
     [200, 201],
   )
-  await made.reply.body.dump()
+  await created.reply.body.dump()
 }
 
-function manifests(ask: Ask): Pick<Registry, 'digestOf' | 'manifest' | 'put'> {
+function manifests(request: Ask): Pick<Registry, 'digestOf' | 'manifest' | 'put'> {
   const accept = MANIFEST_TYPES.join(', ')
   const get = async (repository: string, reference: string): Promise<Manifest | null> => {
     const call: Call = { method: 'GET', at: `/v2/${repository}/manifests/${reference}`, headers: { accept } }
-    const { reply } = await ask(`${repository} pull`, call, [200, 404])
+    const { reply } = await request(`${repository} pull`, call, [200, 404])
     if (reply.status === 404) {
       await reply.body.dump()
       return null
@@ -230,7 +230,7 @@ function manifests(ask: Ask): Pick<Registry, 'digestOf' | 'manifest' | 'put'> {
         at: `/v2/${repository}/manifests/${reference}`,
         headers: { accept },
       }
-      const { reply } = await ask(`${repository} pull`, call, [200, 404])
+      const { reply } = await request(`${repository} pull`, call, [200, 404])
       await reply.body.dump()
       if (reply.status === 404) return null
       return reply.headers.get('docker-content-digest') ?? (await get(repository, reference))?.digest ?? null
@@ -242,10 +242,10 @@ function manifests(ask: Ask): Pick<Registry, 'digestOf' | 'manifest' | 'put'> {
         at: `/v2/${repository}/manifests/${reference}`,
         headers: { 'content-type': type },
         body: bytes,
-        // Registry 2 refuses these kinds with 500, and waiting would cost a minute for each image.
+        // Shorten the retries: registry 2 rejects these manifest types with 500, which would cost a minute per image.
         ...(adviceOnRefusal({ bytes }) !== undefined && { waitMs: 2000 }),
       }
-      const { reply } = await ask(`${repository} push`, call, [201])
+      const { reply } = await request(`${repository} push`, call, [201])
       await reply.body.dump()
       const now = reply.headers.get('docker-content-digest') ?? digest
       if (now !== digest)
@@ -257,20 +257,20 @@ function manifests(ask: Ask): Pick<Registry, 'digestOf' | 'manifest' | 'put'> {
   }
 }
 
-function blobs(ask: Ask): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' | 'mount' | 'upload'> {
-  const begin = async (repository: string, query: string): Promise<Reply> => {
+function blobs(request: Ask): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' | 'mount' | 'upload'> {
+  const startUpload = async (repository: string, query: string): Promise<Reply> => {
     const call: Call = { method: 'POST', at: `/v2/${repository}/blobs/uploads/${query}` }
-    const { reply } = await ask(`${repository} push`, call, [201, 202])
+    const { reply } = await request(`${repository} push`, call, [201, 202])
     await reply.body.dump()
     return reply
   }
-  /** Where an upload goes on: its path alone, for the same reason as above. */
-  const place = ({ headers }: Reply): URL => new URL(headers.get('location') ?? '', 'http://registry')
-  /** An upload that was begun and that nobody needs. Whether the registry forgets it now or later is all the same. */
-  const forget = async (repository: string, begun: Reply): Promise<void> => {
-    const { pathname, search } = place(begun)
+  /** Returns the upload URL from the `Location` header. Callers use only its path and query. */
+  const getUploadUrl = ({ headers }: Reply): URL => new URL(headers.get('location') ?? '', 'http://registry')
+  /** Cancels an unneeded upload. Failures are ignored, because the registry purges stale uploads itself. */
+  const cancelUpload = async (repository: string, begun: Reply): Promise<void> => {
+    const { pathname, search } = getUploadUrl(begun)
     const call: Call = { method: 'DELETE', at: `${pathname}${search}` }
-    await ask(`${repository} push`, call, [204]).then(
+    await request(`${repository} push`, call, [204]).then(
       ({ reply }) => reply.body.dump(),
       () => undefined,
     )
@@ -278,7 +278,7 @@ function blobs(ask: Ask): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' | 'm
   return {
     async takesPushes(repository) {
       try {
-        await forget(repository, await begin(repository, ''))
+        await cancelUpload(repository, await startUpload(repository, ''))
         return true
       } catch (error) {
         if (error instanceof RegistryError && error.status === 405) return false
@@ -287,15 +287,15 @@ function blobs(ask: Ask): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' | 'm
     },
     async hasBlob(repository, digest) {
       const call: Call = { method: 'HEAD', at: `/v2/${repository}/blobs/${digest}` }
-      const { reply } = await ask(`${repository} pull`, call, [200, 307, 404])
+      const { reply } = await request(`${repository} pull`, call, [200, 307, 404])
       await reply.body.dump()
       return reply.status !== 404
     },
     async blob(repository, digest) {
       let at = `/v2/${repository}/blobs/${digest}`
-      // An object store may be asked in the registry's place, and that may send on once more.
+      // Follow redirects, since the registry may redirect to an object store, which may redirect again.
       for (let hops = 0; hops < 5; hops++) {
-        const { reply } = await ask(`${repository} pull`, { method: 'GET', at }, [200, 302, 307, 308, 404])
+        const { reply } = await request(`${repository} pull`, { method: 'GET', at }, [200, 302, 307, 308, 404])
         if (reply.status === 200) {
           const bytes = Number(reply.headers.get('content-length') ?? Number.NaN)
           return { body: reply.body, ...(Number.isInteger(bytes) && { bytes }) }
@@ -307,13 +307,13 @@ function blobs(ask: Ask): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' | 'm
       throw new RegistryError(`${digest} of ${repository} is sent from place to place`, 'its log says more')
     },
     async mount(repository, digest, from) {
-      const reply = await begin(repository, `?mount=${digest}&from=${encodeURIComponent(from)}`)
+      const reply = await startUpload(repository, `?mount=${digest}&from=${encodeURIComponent(from)}`)
       if (reply.status === 201) return true
-      await forget(repository, reply)
+      await cancelUpload(repository, reply)
       return false
     },
     async upload(repository, digest, body, bytes) {
-      const at = place(await begin(repository, ''))
+      const at = getUploadUrl(await startUpload(repository, ''))
       at.searchParams.set('digest', digest)
       const headers = {
         'content-type': 'application/octet-stream',
@@ -326,7 +326,7 @@ function blobs(ask: Ask): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' | 'm
         body,
         withinMs: STORED_MS,
       }
-      const { reply } = await ask(`${repository} push`, call, [201])
+      const { reply } = await request(`${repository} push`, call, [201])
       await reply.body.dump()
     },
   }

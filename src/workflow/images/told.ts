@@ -3,10 +3,10 @@ import { sizeText } from '../../plan/size.ts'
 import { clean } from '../../views/clean.ts'
 import { count } from '../../views/layout.ts'
 
-/** So many names of a kind are shown; a document has all. */
+/** Maximum number of names to print per list. The JSON output contains all of them. */
 const SHOWN = 12
 
-/** What comparing two registries came to, before anything is copied. */
+/** Summarizes the comparison of two registries before anything is copied. */
 export function comparedText(
   { repositories, images, same, copied, broken, others, failed }: Copied,
   names: { readonly from: string; readonly into: string },
@@ -21,7 +21,7 @@ export function comparedText(
     .join('')
 }
 
-/** What copying came to. */
+/** Summarizes the result of copying the images. */
 export function copiedText(
   { images, copied, compared, bytes, failed, broken }: Copied,
   names: { readonly from: string; readonly into: string },
@@ -41,13 +41,13 @@ function brokenLines(broken: readonly ImageLeft[], from: string): readonly strin
 
 const lineOf = ({ image, why }: ImageLeft): string => `${image}: ${why}`
 
-/** A heading with its lines below; nothing where there are none. */
-export function listed(what: string, lines: readonly string[]): readonly string[] {
+/** Returns a heading followed by indented lines, or nothing if there are no lines. */
+export function listed(heading: string, lines: readonly string[]): readonly string[] {
   if (lines.length === 0) return []
-  const more = lines.length - SHOWN
+  const omitted = lines.length - SHOWN
   return [
-    `${what}:`,
+    `${heading}:`,
     ...lines.slice(0, SHOWN).map(line => `  ${line}`),
-    ...(more > 0 ? [`  and ${more} more; --json names all`] : []),
+    ...(omitted > 0 ? [`  and ${omitted} more; --json names all`] : []),
   ]
 }

@@ -6,60 +6,60 @@ import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import type { Clock } from '../../run/world.ts'
 import { retried } from '../reach/http/retry.ts'
 
-/** What is asked of a registry. */
+/** An HTTP request to a registry. */
 export interface Call {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE'
-  /** Address, or path on the registry. */
+  /** Absolute URL, or a path on the registry. */
   readonly at: string
   readonly headers?: { readonly [name: string]: string }
-  /** Text and buffers can be sent again. */
+  /** Request body. Strings and buffers can be retried, but streams cannot. */
   readonly body?: string | Buffer | Readable
-  /** How long the registry may take until it begins to answer. */
+  /** Timeout for receiving the response headers. */
   readonly withinMs?: number
-  /** Total time spent waiting between retries, if less than usual. */
+  /** Lowers the total time spent waiting between retries for this request. */
   readonly waitMs?: number
 }
 
-/** An answer, whose body has to be read or dropped: its connection is not free before. */
+/** An HTTP response. The body must be read or discarded to free the connection. */
 export interface Reply {
   readonly status: number
   readonly headers: Headers
   readonly body: Dispatcher.ResponseData['body']
 }
 
-/** The connections to one registry. */
+/** A connection pool for one registry. */
 export interface Wire {
-  /** @throws RegistryError when no member answers */
+  /** Sends a request with retries. Throws `RegistryError` if no replica answers. */
   readonly call: (call: Call) => Promise<Reply>
   readonly close: () => Promise<void>
 }
 
 export interface WireOptions {
   readonly clock: Clock
-  /** So many connections. */
+  /** Maximum number of concurrent connections. */
   readonly most: number
   readonly signal?: AbortSignal
-  /** All waits between the tries of one call. */
+  /** Total time spent waiting between the retries of one request. */
   readonly waitMs?: number
 }
 
 const ANSWER_MS = 60_000
-/** Nothing comes, and the connection stands. */
+/** Timeout for an open connection on which no body data arrives. */
 const SILENCE_MS = 120_000
 const PATIENCE_MS = 60_000
 
 /**
- * Connections that go to the members of a registry, whatever its name leads to. So it can be asked while the name leads elsewhere, and a member that
- * is down is passed over. What it sends us on to (an object store) is reached by its own name, and gets no login.
+ * Opens a pool that connects directly to the registry's replicas, bypassing its DNS name and skipping replicas that are
+ * down. Redirect targets such as object stores are reached normally.
  */
 export async function wireTo(
   { url, members, ca }: OpenImageRegistry,
   { clock, most, signal, waitMs = PATIENCE_MS }: WireOptions,
 ): Promise<Wire> {
   const { default: undici } = await import('undici')
-  const own = new URL(url)
+  const registryUrl = new URL(url)
   const common = { headersTimeout: ANSWER_MS, bodyTimeout: SILENCE_MS }
-  const connect = inTurn(members, own, undici.buildConnector(trusting(own, ca)))
+  const connect = inTurn(members, registryUrl, undici.buildConnector(trusting(registryUrl, ca)))
   const agents = {
     own: new undici.Agent({ ...common, connections: most, connect }),
     others: new undici.EnvHttpProxyAgent({
@@ -68,11 +68,11 @@ export async function wireTo(
     }),
   }
   const send = async ({ method, at, headers = {}, body, withinMs }: Call): Promise<Reply> => {
-    const target = new URL(at, own)
+    const target = new URL(at, registryUrl)
     const answer = await undici.request(target, {
       method,
       headers,
-      dispatcher: target.host === own.host ? agents.own : agents.others,
+      dispatcher: target.host === registryUrl.host ? agents.own : agents.others,
       ...(body !== undefined && { body }),
       ...(withinMs !== undefined && { headersTimeout: withinMs }),
       ...(signal !== undefined && { signal }),
@@ -83,7 +83,7 @@ export async function wireTo(
     async call(call) {
       let last: Reply | undefined
       try {
-        // Whatever a registry is asked may be asked twice. Only a stream is gone when it was sent.
+        // Registry requests are safe to retry, unless the body is a stream that has been consumed.
         const patience = isStream(call)
           ? { isRepeatable: false, waitMs: 0 }
           : { isRepeatable: true, waitMs: Math.min(waitMs, call.waitMs ?? waitMs) }
@@ -94,7 +94,7 @@ export async function wireTo(
         })
       } catch (error) {
         if (signal?.aborted === true) throw error
-        throw unanswered(own, members, error, !isStream(call))
+        throw unanswered(registryUrl, members, error, !isStream(call))
       }
     },
     async close() {
@@ -103,26 +103,26 @@ export async function wireTo(
   }
 }
 
-/** Whether a call has a body that can be sent only once. */
+/** True if the request body is a stream, which can be sent only once. */
 export function isStream({ body }: Call): boolean {
   return body !== undefined && typeof body !== 'string' && !Buffer.isBuffer(body)
 }
 
-function trusting(own: URL, ca: string | undefined): buildConnector.BuildOptions {
-  const name = own.hostname.replace(/^\[|\]$/g, '')
+function trusting(registryUrl: URL, ca: string | undefined): buildConnector.BuildOptions {
+  const name = registryUrl.hostname.replace(/^\[|\]$/g, '')
   return {
     timeout: 10_000,
     ...(ca !== undefined && { ca }),
-    // Members are reached by their addresses, and show a certificate for the name that clients use.
+    // Replicas are reached by address, but their certificate is issued for the registry's public name.
     ...(isIP(name) === 0 && { servername: name }),
     checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
   }
 }
 
-/** The next member for each connection, and the one after it where that takes none. */
+/** Creates a connector that picks replicas round-robin and tries the next one if a connection fails. */
 function inTurn(
   members: readonly string[],
-  own: URL,
+  registryUrl: URL,
   connect: buildConnector.connector,
 ): buildConnector.connector {
   let turn = 0
@@ -130,7 +130,7 @@ function inTurn(
     const first = turn++
     const attempt = (tried: number): void => {
       const member = members[(first + tried) % members.length]
-      const { hostname, port } = member === undefined ? own : new URL(`${own.protocol}//${member}`)
+      const { hostname, port } = member === undefined ? registryUrl : new URL(`${registryUrl.protocol}//${member}`)
       const at = { hostname: hostname.replace(/^\[|\]$/g, ''), port }
       connect({ ...options, ...at }, (error, socket) => {
         if (error === null) done(null, socket)
@@ -142,28 +142,31 @@ function inTurn(
   }
 }
 
-function headersOf(given: Dispatcher.ResponseData['headers']): Headers {
+function headersOf(raw: Dispatcher.ResponseData['headers']): Headers {
   const headers = new Headers()
-  for (const [name, value] of Object.entries(given))
-    for (const one of Array.isArray(value) ? value : [value ?? '']) headers.append(name, one)
+  for (const [name, value] of Object.entries(raw))
+    for (const item of Array.isArray(value) ? value : [value ?? '']) headers.append(name, item)
   return headers
 }
 
-/** @param isGeneral false: it may be only this one that breaks, as an upload that is too large for something on the way */
-function unanswered(own: URL, members: readonly string[], error: unknown, isGeneral: boolean): RegistryError {
+/**
+ * Creates the error for a request that got no response.
+ * @param isGeneral false if the failure may be specific to this request, such as an upload too large for a proxy
+ */
+function unanswered(registryUrl: URL, members: readonly string[], error: unknown, isGeneral: boolean): RegistryError {
   const { message, code = '' } = error as NodeJS.ErrnoException
   const reason = message === '' ? code : message
   const isCertificate = /CERT|SELF_SIGNED|ALTNAME|UNABLE_TO/.test(code)
   return new RegistryError(
-    `${own.host} does not answer (${members.join(', ')}): ${reason}`,
+    `${registryUrl.host} does not answer (${members.join(', ')}): ${reason}`,
     isCertificate
-      ? `its certificate has to be for ${own.hostname}, and signed by the 'ca' of its playbook`
+      ? `its certificate has to be for ${registryUrl.hostname}, and signed by the 'ca' of its playbook`
       : 'this machine has to reach one of its members by these addresses: look at firewalls, and whether they run',
     { isGeneral, isDown: isDown(error) },
   )
 }
 
-/** Every member that was tried refused the connection, or cannot be reached. */
+/** True if the error means that the connection was refused or the host is unreachable. */
 function isDown(error: unknown): boolean {
   const { code = '' } = error as NodeJS.ErrnoException
   return /^(ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|ETIMEDOUT|UND_ERR_CONNECT_TIMEOUT)$/.test(code)
