@@ -44,7 +44,10 @@ export function complete(line: string, idsIn: IdsIn): Completion {
   const [, named, value] = /^--([^=]+)=(.*)$/s.exec(current) ?? []
   if (named !== undefined && value !== undefined) {
     const { words, files } = valuesOf(entry, named)
-    return { words: words.map(candidate => ({ ...candidate, word: `--${named}=${candidate.word}` })), ...(files && { files }) }
+    return {
+      words: words.map(candidate => ({ ...candidate, word: `--${named}=${candidate.word}` })),
+      ...(files && { files }),
+    }
   }
   const last = flagOf(before.at(-1))
   if (last !== undefined && takesValue(last)) return valuesOf(entry, last)

@@ -15,7 +15,10 @@ interface Meant {
 
 const all: readonly Meant[] = verbTable.flatMap(entry => [
   { name: nameOf(entry), entry },
-  ...(entry.more ?? []).map(subcommand => ({ name: `${nameOf(entry)} ${nameOf(subcommand)}`, entry: subcommand })),
+  ...(entry.more ?? []).map(subcommand => ({
+    name: `${nameOf(entry)} ${nameOf(subcommand)}`,
+    entry: subcommand,
+  })),
 ])
 
 /** Returns the arguments before `--`. The rest belong to the remote command. */

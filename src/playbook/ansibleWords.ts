@@ -52,7 +52,9 @@ const states: { readonly [word: string]: readonly string[] } = {
 }
 
 export function stateInOurWords(word: string, choices: readonly string[]): string | undefined {
-  const equivalent = Object.hasOwn(states, word) ? states[word]?.find(state => choices.includes(state)) : undefined
+  const equivalent = Object.hasOwn(states, word)
+    ? states[word]?.find(state => choices.includes(state))
+    : undefined
   return equivalent === undefined ? undefined : `that is Ansible's word; write '${equivalent}'`
 }
 

@@ -140,6 +140,7 @@ function wrapped({ text, todo, original }: Remark): string {
     }
     line += ` ${word}`
   }
-  const quoted = original === undefined ? [] : original.split('\n').map(sourceLine => `#   ${sourceLine}`.trimEnd())
+  const quoted =
+    original === undefined ? [] : original.split('\n').map(sourceLine => `#   ${sourceLine}`.trimEnd())
   return [...lines, line, ...quoted].join('\n')
 }

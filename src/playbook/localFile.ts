@@ -44,7 +44,7 @@ export function pinFile(
     const why = {
       missing: 'is not there',
       unreadable: 'cannot be read',
-      'of git': "is inside .git, where CI jobs keep their checkout token",
+      'of git': 'is inside .git, where CI jobs keep their checkout token',
       'too big': kind === 'text' ? 'is too big' : 'is bigger than 1 MiB',
     }[content]
     return {

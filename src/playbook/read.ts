@@ -87,13 +87,16 @@ export function readPlaybook(
   const schemaErrorOffsets = new Set(shape.problems.map(({ range }) => range.start))
   // Skip YAML warnings (unquoted `no`, `1.10` read as 1.1) for values that the schema has already rejected.
   const isAmbiguousScalar = (code: string) => code === 'RB0114' || code === 'RB0115'
-  const fromText = problems.filter(({ code, range }) => !isAmbiguousScalar(code) || !schemaErrorOffsets.has(range.start))
+  const fromText = problems.filter(
+    ({ code, range }) => !isAmbiguousScalar(code) || !schemaErrorOffsets.has(range.start),
+  )
   const placed = [...fromText, ...shape.problems].map(problem =>
     diagnosticAt(at, problem.range, { ...problem, severity: severityOf(problem.code) }),
   )
   const mainSource = { ...at, root: root ?? nowhere }
   if (shape.playbook === undefined) {
-    const place = (findings: readonly Finding[]) => sorted(findings.map(finding => inSource(finding, mainSource)))
+    const place = (findings: readonly Finding[]) =>
+      sorted(findings.map(finding => inSource(finding, mainSource)))
     const loaded: Loaded = { file, source, diagnostics: sorted(placed), place, under: () => loaded }
     return loaded
   }
@@ -114,7 +117,11 @@ export function readPlaybook(
     const diagnostics = sorted([...ofText, ...place(ofRules)])
     const good = hasErrors(diagnostics)
       ? {}
-      : { topology, digest: (cachedDigest ??= digest(topology)), findings: [...ofText.map(toFinding), ...ofRules] }
+      : {
+          topology,
+          digest: (cachedDigest ??= digest(topology)),
+          findings: [...ofText.map(toFinding), ...ofRules],
+        }
     return { file, source, diagnostics, place, under, ...good }
   }
   return under(rules)

@@ -23,7 +23,10 @@ export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddr
   const emptyBundle = { ...location, archives: [], packages: [] }
   const content = read(name)
   if (typeof content === 'string')
-    return { ...emptyBundle, unusable: `${name} ${content === 'missing' ? 'is not there' : 'cannot be read'}` }
+    return {
+      ...emptyBundle,
+      unusable: `${name} ${content === 'missing' ? 'is not there' : 'cannot be read'}`,
+    }
   const list = listIn(decodeText(content))
   if (list === undefined) return { ...emptyBundle, unusable: `${name} is no list of \`runbook bundle\`` }
   const checkSize = <One extends BundledFile>(entry: One): One => {
@@ -90,6 +93,8 @@ function isArchive(entry: unknown): entry is BundledArchive {
 
 function isPackage(entry: unknown): entry is BundledPackage {
   return (
-    isRecord(entry) && isFile(entry) && typeof (entry as { readonly [key: string]: unknown })['engine'] === 'string'
+    isRecord(entry) &&
+    isFile(entry) &&
+    typeof (entry as { readonly [key: string]: unknown })['engine'] === 'string'
   )
 }

@@ -42,7 +42,11 @@ export function resolveStorage(
       }
     }
     case 'azure':
-      return { ...section, accountKey: { secret: section.accountKey }, realm: section.realm ?? 'core.windows.net' }
+      return {
+        ...section,
+        accountKey: { secret: section.accountKey },
+        realm: section.realm ?? 'core.windows.net',
+      }
     case 'gcs':
       return { ...section, keyFile: { secret: section.keyFile }, rootDirectory: section.rootDirectory ?? '' }
     case 'swift':

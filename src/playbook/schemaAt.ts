@@ -25,7 +25,10 @@ export const playbookSchema = schema as unknown as Schema
 /** A root schema, including the definitions that `$ref` points to. */
 export type Schema = SchemaNode & { readonly $defs: { readonly [name: string]: SchemaNode } }
 
-export function deref(node: SchemaNode | undefined, rootSchema: Schema = playbookSchema): SchemaNode | undefined {
+export function deref(
+  node: SchemaNode | undefined,
+  rootSchema: Schema = playbookSchema,
+): SchemaNode | undefined {
   const name = node?.$ref?.replace('#/$defs/', '')
   return name === undefined ? node : rootSchema.$defs[name]
 }
@@ -34,14 +37,21 @@ export function deref(node: SchemaNode | undefined, rootSchema: Schema = playboo
  * Returns the sub-schema for a path in the data, choosing `oneOf` variants by `kind`. Ajv's `schemaPath` cannot be used
  * because it is wrong after a discriminator.
  */
-export function schemaAt(path: Path, data: unknown, rootSchema: Schema = playbookSchema): SchemaNode | undefined {
+export function schemaAt(
+  path: Path,
+  data: unknown,
+  rootSchema: Schema = playbookSchema,
+): SchemaNode | undefined {
   let node: SchemaNode | undefined = rootSchema
   let value = data
   for (const step of path) {
     if (typeof step === 'number') node = deref(node?.items, rootSchema)
     else {
       const additional: boolean | SchemaNode | undefined = node?.additionalProperties
-      node = deref(node?.properties?.[step] ?? (typeof additional === 'object' ? additional : undefined), rootSchema)
+      node = deref(
+        node?.properties?.[step] ?? (typeof additional === 'object' ? additional : undefined),
+        rootSchema,
+      )
     }
     value = childOf(value, step)
     node = variantOf(node, value)

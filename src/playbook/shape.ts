@@ -56,11 +56,15 @@ function isHarmless({ keyword, instancePath }: SchemaProblem): boolean {
 
 /** Top-level keys that identify a file as something other than a playbook. */
 const otherFiles = [
-  { key: 'drill', is: 'a drill', help: '`runbook drill plan FILE` checks and shows it' },
+  {
+    key: 'drill',
+    is: 'a drill',
+    help: '`runbook drill plan FILE` checks the drill and shows what it would do',
+  },
   {
     key: 'apiVersion',
     is: 'a file of another tool',
-    help: '`runbook import FILE` translates one of Mirantis Launchpad',
+    help: '`runbook import FILE` converts a Mirantis Launchpad file into a playbook',
   },
 ]
 
@@ -172,7 +176,8 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, fileKind:
     case 'required': {
       const key = String(error.params['missingProperty'])
       const wanted =
-        schema?.properties?.[key]?.description ?? schemaAt([...path, key], root.value, fileKind.schema)?.description
+        schema?.properties?.[key]?.description ??
+        schemaAt([...path, key], root.value, fileKind.schema)?.description
       return {
         code: 'RB0123',
         message: `${subject} has no '${key}'`,
@@ -213,6 +218,38 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, fileKind:
         help: `write '${fileKind.name === 'playbook' ? 'runbook' : fileKind.name}: 1', or take the release of runbook that reads this format`,
         range,
       }
+    default:
+      return describeConstraintError(error, {
+        root,
+        path,
+        schema,
+        subject,
+        value,
+        range,
+        written,
+        exampleHint,
+      })
+  }
+}
+
+/** The value that a schema error refers to, with the text fragments that messages need. */
+interface InvalidValue {
+  readonly root: Placed
+  readonly path: Path
+  readonly schema: ReturnType<typeof schemaAt>
+  readonly subject: string
+  readonly value: unknown
+  readonly range: Range
+  readonly written: string
+  readonly exampleHint: string
+}
+
+/** Describes a value that has the right type but violates a pattern, length, range or size constraint. */
+function describeConstraintError(
+  error: SchemaProblem,
+  { root, path, schema, subject, value, range, written, exampleHint }: InvalidValue,
+): Problem {
+  switch (error.keyword) {
     case 'pattern':
       if (error.propertyName !== undefined) {
         const names = keyNames(path) ?? {
@@ -226,10 +263,11 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, fileKind:
           range: keyPlaceOf(root, path, error.propertyName),
         }
       }
-      if (String(error.params['pattern']).startsWith(secretPattern)) return writtenOut(subject, exampleHint, range)
+      if (String(error.params['pattern']).startsWith(secretPattern))
+        return writtenOut(subject, exampleHint, range)
       return {
         code: 'RB0125',
-        message: `${subject} has not the form it should have: '${written.replace(/^(['"])(.*)\1$/, '$2')}'`,
+        message: `${subject} has an invalid format: '${written.replace(/^(['"])(.*)\1$/, '$2')}'`,
         help: `${firstSentence(schema?.description ?? '')}${exampleHint}`.trim(),
         range,
       }
@@ -261,11 +299,16 @@ function problemOf(error: SchemaProblem, root: Placed, source: string, fileKind:
       return {
         code: 'RB0127',
         message: `${subject} says ${Object.keys(value ?? {}).join(' and ')} at once`,
-        help: 'make it one of them, and the other an item of its own',
+        help: 'keep one of these keys here, and move the other into a separate list item',
         range,
       }
     default:
-      return { code: 'RB0127', message: `${subject} is empty`, help: `name one at least${exampleHint}`, range }
+      return {
+        code: 'RB0127',
+        message: `${subject} is empty`,
+        help: `name one at least${exampleHint}`,
+        range,
+      }
   }
 }
 
@@ -289,7 +332,8 @@ function unknownKeyHelp(
   const near = nearest(key, Object.keys(properties))
   if (near !== undefined) return `did you mean '${near}'?`
   const owningSection = Object.keys(rootSchema.properties ?? {}).find(
-    section => section !== path[0] && Object.hasOwn(schemaAt([section], {}, rootSchema)?.properties ?? {}, key),
+    section =>
+      section !== path[0] && Object.hasOwn(schemaAt([section], {}, rootSchema)?.properties ?? {}, key),
   )
   if (owningSection !== undefined) return `'${key}' is a key of '${owningSection}'`
   return suggestion(key, Object.keys(properties), 'keys here')

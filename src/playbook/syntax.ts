@@ -18,7 +18,7 @@ export function syntaxProblems(document: Document, text: string, lines: Lines): 
     return [
       {
         code: 'RB0107',
-        message: 'a second document begins here',
+        message: 'a second YAML document begins here',
         help: "one file is one playbook: delete the '---' or split the file",
         range: { start, end: start + 3 },
       },
@@ -59,7 +59,7 @@ export function tooDeep(range: Range): Problem {
 export function notAWord(range: Range): Problem {
   return {
     code: 'RB0117',
-    message: 'a key is no plain word',
+    message: 'a key must be a plain word, not a list or a map',
     help: 'keys are words; write `key: value`',
     range,
   }

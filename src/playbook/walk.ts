@@ -12,6 +12,14 @@ const plainTags = new Set(
   ['str', 'int', 'float', 'bool', 'null', 'map', 'seq'].map(name => `tag:yaml.org,2002:${name}`),
 )
 
+/** A converted node and the number of values it contains. */
+interface Converted {
+  readonly placed: Placed
+  readonly size: number
+}
+
+type Report = (code: string, range: Range, message: string, help: string) => void
+
 export interface Parsed {
   /** The parsed value. Absent if the text is empty or not valid YAML. */
   readonly root?: Placed
@@ -25,26 +33,22 @@ export interface Parsed {
 export function walk(document: Document, text: string, lines: Lines): Parsed {
   const problems: Problem[] = []
   const anchors = new Map<string, Node>()
-  const converted = new Map<Node, { placed: Placed; size: number }>()
+  const converted = new Map<Node, Converted>()
   const ancestors = new Set<Node>()
   const budget = { aliased: 0, isSpent: false }
 
-  const report = (code: string, range: Range, message: string, help: string) => {
+  const report: Report = (code, range, message, help) => {
     if (!budget.isSpent && problems.length < problemsMax) problems.push({ code, range, message, help })
   }
-  const scalar = (value: unknown, range: Range): { placed: Placed; size: number } => ({
-    placed: { value, range },
-    size: 1,
-  })
 
-  function visit(node: Node | null, fallback: Range, depth: number): { placed: Placed; size: number } {
-    if (node === null) return scalar(null, fallback)
+  function visit(node: Node | null, fallback: Range, depth: number): Converted {
+    if (node === null) return leafNode(null, fallback)
     const range = nodeRange(node, fallback)
-    if (isAlias(node)) return follow(node.source, range, depth)
+    if (isAlias(node)) return expandAlias(node.source, range, depth)
     if (depth > depthMax) {
       if (!budget.isSpent) problems.push(tooDeep(range))
       budget.isSpent = true
-      return scalar(null, range)
+      return leafNode(null, range)
     }
     const known = converted.get(node)
     if (known !== undefined) return known
@@ -60,16 +64,16 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
     }
     ancestors.add(node)
     const result = isMap(node)
-      ? map(node.items as Pair<Node, Node | null>[], range, depth)
+      ? convertMap(node.items as Pair<Node, Node | null>[], range, depth)
       : isSeq(node)
-        ? list(node.items as (Node | null)[], range, depth)
-        : leaf(node, range)
+        ? convertList(node.items as (Node | null)[], range, depth)
+        : convertScalar(node, range, text, report)
     ancestors.delete(node)
     converted.set(node, result)
     return result
   }
 
-  function follow(name: string, range: Range, depth: number): { placed: Placed; size: number } {
+  function expandAlias(name: string, range: Range, depth: number): Converted {
     const target = anchors.get(name)
     if (target === undefined) {
       report(
@@ -78,7 +82,7 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
         `alias *${name} without an anchor &${name} above it`,
         `put '&${name}' before the value it shall repeat, or write the value out`,
       )
-      return scalar(null, range)
+      return leafNode(null, range)
     }
     if (ancestors.has(target)) {
       report(
@@ -87,7 +91,7 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
         `alias *${name} stands inside the value it repeats`,
         'write the value out; a playbook cannot contain itself',
       )
-      return scalar(null, range)
+      return leafNode(null, range)
     }
     const result = visit(target, range, depth)
     budget.aliased += result.size
@@ -101,11 +105,11 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
       budget.isSpent = true
     }
     return budget.isSpent
-      ? scalar(null, range)
+      ? leafNode(null, range)
       : { placed: { ...result.placed, by: range }, size: result.size }
   }
 
-  function list(items: (Node | null)[], range: Range, depth: number): { placed: Placed; size: number } {
+  function convertList(items: (Node | null)[], range: Range, depth: number): Converted {
     const children = items.map(item => visit(item, range, depth + 1))
     const placed = {
       value: children.map(child => child.placed.value),
@@ -115,11 +119,7 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
     return { placed, size: children.reduce((sum, child) => sum + child.size, 1) }
   }
 
-  function map(
-    pairs: Pair<Node, Node | null>[],
-    range: Range,
-    depth: number,
-  ): { placed: Placed; size: number } {
+  function convertMap(pairs: Pair<Node, Node | null>[], range: Range, depth: number): Converted {
     const own = new Map<string, { key: Range; node: Placed }>()
     const merged = new Map<string, { key: Range; node: Placed }>()
     let size = 1
@@ -172,48 +172,54 @@ export function walk(document: Document, text: string, lines: Lines): Parsed {
     return { placed: { value, range, members: own }, size }
   }
 
-  function leaf(node: Node, range: Range): { placed: Placed; size: number } {
-    const value: unknown = isScalar(node) ? node.value : null
-    const written = text.slice(range.start, range.end)
-    if (isScalar(node) && node.type === 'PLAIN' && /^[-+]?0\d+$/.test(written)) {
-      report(
-        'RB0114',
-        range,
-        `${written} is read as the number ${String(value)}`,
-        `quote it ('${written}') when the zero belongs to it; write ${String(value)} when it does not`,
-      )
-    }
-    // Catch numbers that lose digits when parsed, such as the version 1.10 or the commit hash 12345e1.
-    const isOther = String(value) !== written && !/^[-+]?0(?:[ox]|\d+$)/.test(written)
-    if (isScalar(node) && node.type === 'PLAIN' && typeof value === 'number' && isOther) {
-      report(
-        'RB0114',
-        range,
-        `${written} is read as the number ${String(value)}`,
-        `quote it ('${written}') when each digit counts; write ${String(value)} when not`,
-      )
-    }
-    if (isScalar(node) && node.type === 'PLAIN' && /^(?:yes|no|on|off)$/i.test(written)) {
-      report(
-        'RB0115',
-        range,
-        `${written} is a text in YAML 1.2, not a truth value`,
-        `write true or false, or quote it ('${written}') when the text is meant`,
-      )
-    }
-    if (typeof value === 'string' && value.includes('\0')) {
-      report(
-        'RB0119',
-        range,
-        'this text holds a NUL character, which no command, path or name can carry',
-        `delete it ("\\0"); a file with such content is sent as it is by 'file.source'`,
-      )
-    }
-    return scalar(value, range)
-  }
-
   const { placed } = visit(document.contents, { start: 0, end: 0 }, 0)
   return budget.isSpent ? { problems } : { root: placed, problems }
+}
+
+/** Converts a scalar node, and reports values that YAML would read differently than the author probably intends. */
+function convertScalar(node: Node, range: Range, text: string, report: Report): Converted {
+  const value: unknown = isScalar(node) ? node.value : null
+  const written = text.slice(range.start, range.end)
+  const isPlain = isScalar(node) && node.type === 'PLAIN'
+  if (isPlain && /^[-+]?0\d+$/.test(written)) {
+    report(
+      'RB0114',
+      range,
+      `${written} is read as the number ${String(value)}`,
+      `quote it ('${written}') when the zero belongs to it; write ${String(value)} when it does not`,
+    )
+  }
+  // Catch numbers that lose digits when parsed, such as the version 1.10 or the commit hash 12345e1.
+  const isOther = String(value) !== written && !/^[-+]?0(?:[ox]|\d+$)/.test(written)
+  if (isPlain && typeof value === 'number' && isOther) {
+    report(
+      'RB0114',
+      range,
+      `${written} is read as the number ${String(value)}`,
+      `quote it ('${written}') when each digit counts; write ${String(value)} when not`,
+    )
+  }
+  if (isPlain && /^(?:yes|no|on|off)$/i.test(written)) {
+    report(
+      'RB0115',
+      range,
+      `${written} is a text in YAML 1.2, not a truth value`,
+      `write true or false, or quote it ('${written}') when the text is meant`,
+    )
+  }
+  if (typeof value === 'string' && value.includes('\0')) {
+    report(
+      'RB0119',
+      range,
+      'this text holds a NUL character, which no command, path or name can carry',
+      `delete it ("\\0"); a file with such content is sent as it is by 'file.source'`,
+    )
+  }
+  return leafNode(value, range)
+}
+
+function leafNode(value: unknown, range: Range): Converted {
+  return { placed: { value, range }, size: 1 }
 }
 
 /** Returns a map key as a string. The parser yields null for an empty key. */

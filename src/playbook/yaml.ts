@@ -95,7 +95,7 @@ function loneReturnIn(text: string): Problem | undefined {
   if (start < 0) return undefined
   return {
     code: 'RB0106',
-    message: 'not YAML as all tools read it: a carriage return without a line feed',
+    message: 'this line has a carriage return without a line feed, which YAML parsers read differently',
     help: 'save the file with LF line ends',
     range: { start, end: start + 1 },
   }

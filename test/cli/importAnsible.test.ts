@@ -114,7 +114,7 @@ it('keeps templates that are there already, and takes an inventory only for a pl
   })
   await expect(
     run('site', { file: 'inventory.ini', inventory: 'inventory.ini', out: 'x.yml' }),
-  ).rejects.toThrow(/--inventory goes with a playbook/)
+  ).rejects.toThrow(/--inventory only applies to an Ansible playbook/)
   writeFileSync(join(folder, 'site/vault.yml'), '$ANSIBLE_VAULT;1.1;AES256\n6231\n')
   await expect(run('site', { file: 'vault.yml', out: 'x.yml' })).rejects.toThrow(
     /is encrypted, and is not opened/,

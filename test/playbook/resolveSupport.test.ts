@@ -25,8 +25,8 @@ it.each([
   ['"2.9": 2027-03-24', "'2.9' is no line of a product", "as in 'MSR 2.9'"],
   ['MSR 2.9.18: 2027-03-24', 'is no line of a product', "as in 'MSR 2.9'"],
   ['MSR 2.9: 2027-02-30', 'there is no day 2027-02-30', '2027-03-24'],
-  ['MSR 2.9: 24.3.2027', "not the form it should have: '24.3.2027'", '2027-03-24'],
-  ['MSR 2.9: 2027-13-01', 'not the form it should have', '2027-03-24'],
+  ['MSR 2.9: 24.3.2027', "an invalid format: '24.3.2027'", '2027-03-24'],
+  ['MSR 2.9: 2027-13-01', 'an invalid format', '2027-03-24'],
 ])('says of %s what is wrong, once', (text, message, help) => {
   const { diagnostics, topology } = read(text)
   const errors = diagnostics.filter(one => one.severity === 'error')

@@ -94,7 +94,10 @@ export function caller({ env, clock }: Job, headers: { readonly [name: string]: 
     }
     const { status, text } = await retried(clock, { isRepeatable, waitMs: WAIT_MS }, send).catch(
       (error: unknown) => {
-        throw createError(error instanceof Error ? `${error.message}${causeOf(error)}` : String(error), Unanswered)
+        throw createError(
+          error instanceof Error ? `${error.message}${causeOf(error)}` : String(error),
+          Unanswered,
+        )
       },
     )
     if (status < 200 || status > 299) {

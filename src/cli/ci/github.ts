@@ -124,7 +124,11 @@ function issueComments(
 function pullNumber(env: NodeJS.ProcessEnv): string {
   const number = /^refs\/pull\/(\d+)\//.exec(env['GITHUB_REF'] ?? '')?.[1] ?? textOf(pullOf(env), 'number')
   if (number !== '') return number
-  throw new Quit('usage', 'this job runs for no pull request', 'run it on the event pull_request')
+  throw new Quit(
+    'usage',
+    'this CI job was not triggered by a pull request',
+    'run it on the event pull_request',
+  )
 }
 
 /** Returns the head commit of the pull request. GITHUB_SHA would be a temporary merge commit. */

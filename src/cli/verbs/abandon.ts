@@ -3,9 +3,10 @@ import { quote } from '../../plan/quote.ts'
 import { flagsOf } from '../../workflow/reach/choose.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { discardRun, giveUp, keptRun } from '../../workflow/runs/runFolder.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
+import { exits } from '../../workflow/terminal/exit.ts'
 import { rememberValues } from '../../workflow/terminal/givenValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
+import { requireConfirmation } from '../confirm.ts'
 import { said } from '../said.ts'
 
 interface AbandonArgs {
@@ -19,10 +20,7 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
   const kept = keptRun(resolve(io.cwd, args.runsDir), args.run)
   const { at, origin, plan } = kept
   rememberValues(origin.playbook, origin.named, origin.set)
-  if (!args.yes) {
-    const answer = await io.question(`Give up run ${at.id}? Nothing it did is undone. [y/N] `)
-    if (!/^y(es)?$/i.test(answer.trim())) throw new Quit('unanswered', 'not agreed to; nothing was changed')
-  }
+  if (!args.yes) await requireConfirmation(`Give up run ${at.id}? Nothing it did is undone.`, io)
   const { freed, untold: unreachable } = await releaseRun(kept, 'abandoned', io)
   giveUp(at)
   if (unreachable.length === 0) discardRun(at)

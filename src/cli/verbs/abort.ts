@@ -8,6 +8,7 @@ import { newNonce, self } from '../../workflow/runs/lock.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { keptRun, typedRun } from '../../workflow/runs/runFolder.ts'
 import { connectToRunHosts } from '../../workflow/runs/reconnect.ts'
+import { requireConfirmation } from '../confirm.ts'
 
 export interface AbortArgs {
   readonly run?: string
@@ -35,12 +36,8 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
     return exits.ok
   }
   for (const { step, host, shown } of chosen) io.err(`${clean(`${step.id} on ${host}: ${shown}`)}\n`)
-  if (!args.yes) {
-    const answer = await io.question(
-      'Kill this? How far it got will be in doubt, and nothing is undone. [y/N] ',
-    )
-    if (!/^y(es)?$/i.test(answer.trim())) throw new Quit('unanswered', 'not agreed to; nothing was changed')
-  }
+  if (!args.yes)
+    await requireConfirmation('Kill this? How far it got will be in doubt, and nothing is undone.', io)
   const { world, sessions } = await connectToRunHosts(origin, plan, io)
   let code: number = exits.ok
   try {

@@ -55,7 +55,9 @@ async function create(args: BackupArgs, io: Io): Promise<number> {
       // An unreachable worker must not block a nightly backup.
       withoutIdle: true,
       worded: finding =>
-        finding.code === 'RB0860' ? { ...finding, help: 'the set is whole: it takes nothing from there' } : finding,
+        finding.code === 'RB0860'
+          ? { ...finding, help: 'the backup set is still complete: it needs no data from these hosts' }
+          : finding,
       agree: report => (args.yes ? undefined : consent(report, io)),
     },
     args,
@@ -162,7 +164,8 @@ async function verify(args: BackupArgs, io: Io): Promise<number> {
       io.out(
         `${JSON.stringify({ format: 'runbook.backup-verify/1', set: backupSet.name, good: problems.length === 0, wrong: problems })}\n`,
       )
-    else if (problems.length === 0) io.out(`set ${backupSet.name} is complete, and what must be in it is in it\n`)
+    else if (problems.length === 0)
+      io.out(`set ${backupSet.name} is complete, and what must be in it is in it\n`)
     if (problems.length === 0) return exits.ok
     throw new Quit(
       'refused',

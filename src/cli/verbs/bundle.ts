@@ -27,7 +27,11 @@ export interface BundleArgs {
 /** Builds an offline bundle for installing and upgrading hosts without internet access. Contacts no host. */
 export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   if (args.after !== undefined && args.from !== undefined)
-    throw new Quit('usage', '--after and --from both say what is there', 'leave one of them out')
+    throw new Quit(
+      'usage',
+      '--after and --from cannot be combined: both describe the current state of the hosts',
+      'leave one of them out',
+    )
   const loaded = await loadValidPlaybook(args.file, io)
   const playbook = withoutBundle(loaded)
   const { topology } = playbook

@@ -57,7 +57,9 @@ async function comment(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> 
 
 async function keepComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
   if (io.env['GITHUB_EVENT_NAME'] === 'merge_group') {
-    io.err('no comment was posted: this job runs in a merge queue, and the plan is already on the pull request\n')
+    io.err(
+      'no comment was posted: this job runs in a merge queue, and the plan is already on the pull request\n',
+    )
     return exits.ok
   }
   const forge = forgeOf(io)
@@ -70,15 +72,16 @@ async function keepComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<numb
   const marker = marked(identifier)
   // Also look for the marker format of older releases, which had no hash suffix.
   const legacyMarker = marked((_, form) => form)
-  const found = (await forge.find(marker)) ?? (legacyMarker === marker ? undefined : await forge.find(legacyMarker))
+  const found =
+    (await forge.find(marker)) ?? (legacyMarker === marker ? undefined : await forge.find(legacyMarker))
   const { run, depend } = counts(report.outlooks)
   if (run + depend === 0 && found === undefined) {
-    io.err('nothing changes, so nothing was said\n')
+    io.err('the plan has no changes, so no comment was posted\n')
     return exits.ok
   }
   const text = fitted(report, optionsOf(args, saved, io), forge.commentBudget - marker.length - 1)
   const body = `${marker}\n${forge.written?.(text) ?? plain(text, forge.html)}`
-  if (found?.body.trim() === body.trim()) io.err(`the comment at ${forge.name} says so already\n`)
+  if (found?.body.trim() === body.trim()) io.err(`the comment at ${forge.name} is already up to date\n`)
   else if (found === undefined) await create(forge, marker, body)
   else await forge.update(found, body)
   io.err(`${found === undefined ? 'commented' : 'comment kept up to date'} at ${forge.name}\n`)

@@ -24,7 +24,10 @@ export async function collect(args: CollectArgs, io: Io): Promise<number> {
       'DTR collects garbage by itself, at the times of its own settings',
     )
   if (playbook.topology.registry.mirrorOf !== undefined)
-    throw new Quit('usage', 'a mirror deletes its copies by itself, a week after they came')
+    throw new Quit(
+      'usage',
+      'a mirror needs no garbage collection: it deletes cached images itself after a week',
+    )
   // All registry hosts must be reachable, because a skipped host could accept pushes during collection and lose them.
   const { code } = await planAndRun(
     {

@@ -102,7 +102,10 @@ export function drillHistory(
   const rows = all.map(report => {
     const before = all.findLast(
       other =>
-        other.name === report.name && other.mode === report.mode && other.id < report.id && other.outcome === 'done',
+        other.name === report.name &&
+        other.mode === report.mode &&
+        other.id < report.id &&
+        other.outcome === 'done',
     )
     const lost = report.figures.losses.reduce((sum, loss) => sum + loss.lost.length, 0)
     return [

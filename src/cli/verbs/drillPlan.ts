@@ -38,6 +38,7 @@ export async function drillPlan(
   const people = loaded.drill.phases.filter(phase => asksPeople(phase, loaded.drill.mode))
   const answers = people.length === 0 || io.interactive ? '' : ' --answers FILE'
   io.err(`next: runbook drill run ${quote(args.file)} --mode ${loaded.drill.mode}${answers}\n`)
-  if (answers !== '') io.err(`it asks people: ${people.map(({ id }) => id).join(', ')}\n`)
+  if (answers !== '')
+    io.err(`these phases need answers from a person: ${people.map(({ id }) => id).join(', ')}\n`)
   return exits.ok
 }

@@ -17,6 +17,7 @@ import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { fetchSecrets, secretsIn } from '../../workflow/reach/secrets.ts'
 import { secondsOf } from '../../workflow/terminal/seconds.ts'
 import { connectWorld } from '../../workflow/reach/connect.ts'
+import { requireConfirmation } from '../confirm.ts'
 
 export interface ExecArgs {
   /** Comma-separated roles and hosts, or 'all'. */
@@ -43,9 +44,9 @@ type Ended = Exit | Unreachable
 export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const command = args['--'] ?? []
   if (command.length === 0)
-    throw new Quit('usage', 'exec needs a command behind --', `runbook exec ${args.where} -- docker ps`)
+    throw new Quit('usage', 'exec needs a command after --', `runbook exec ${args.where} -- docker ps`)
   if (args.write && !args.yes && !io.interactive)
-    throw new Quit('usage', 'nobody is there to say yes to a change', 'add --yes')
+    throw new Quit('usage', '--write needs confirmation, but there is no terminal to ask on', 'add --yes')
   const timeoutMs = secondsOf(args.timeout ?? (args.write ? '10m' : '30s'), '--timeout') * 1000
   const { topology, folder } = await loadValidPlaybook(args.playbook, io)
   const hosts = chosen(args.where, topology)
@@ -60,7 +61,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
       'a secret stands in the command, where every user of the host can read it',
       'let the command read it from a file there',
     )
-  if (args.write && !args.yes) await consent(line, hosts, io)
+  if (args.write && !args.yes) await requireConfirmation(`Run ${line}\non ${hosts.join(', ')}?`, io)
   const sessions = openSessions(topology.hosts, world.connect)
   const id = `exec-${createHash('sha256').update(`${world.clock.now()} ${process.pid} ${line}`).digest('hex').slice(0, 16)}`
   try {
@@ -114,11 +115,6 @@ async function maskAll(topology: Topology, { redact }: World, folder: string, io
       if (!(error instanceof Quit)) throw error
     }
   }
-}
-
-async function consent(line: string, hosts: readonly HostName[], io: Io): Promise<void> {
-  const answer = (await io.question(`Run ${line}\non ${hosts.join(', ')}? [y/N] `)).trim()
-  if (!/^y(es)?$/i.test(answer)) throw new Quit('unanswered', 'not agreed to; nothing was changed')
 }
 
 type Results = ReadonlyMap<HostName, Ended>
@@ -277,15 +273,17 @@ function show(ended: Results, line: string, { redact }: World, json: boolean, io
     }
     if (end.stdout !== '') io.out(lines(end.stdout))
     if (end.stderr !== '') io.err(lines(end.stderr))
-    if (end.timedOut) io.err(`${host.padEnd(width)} ! ran out of its time and was stopped\n`)
-    else if (end.code === undefined) io.err(`${host.padEnd(width)} ! nobody saw how it ended\n`)
+    if (end.timedOut) io.err(`${host.padEnd(width)} ! the command timed out and was stopped\n`)
+    else if (end.code === undefined)
+      io.err(`${host.padEnd(width)} ! the exit code of the command is unknown\n`)
     else if (end.code !== 0) io.err(`${host.padEnd(width)} ! exit code ${end.code}\n`)
   }
 }
 
 function worst(resultsByHost: Results): number {
   const results = [...resultsByHost.values()]
-  if (results.some(result => !(result instanceof Unreachable) && result.code === undefined)) return exits.inDoubt
+  if (results.some(result => !(result instanceof Unreachable) && result.code === undefined))
+    return exits.inDoubt
   if (results.some(result => result instanceof Unreachable)) return exits.unreachable
   return Math.max(0, ...results.map(result => (result instanceof Unreachable ? 0 : (result.code ?? 0))))
 }

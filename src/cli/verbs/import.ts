@@ -44,7 +44,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   const out = args.out ?? DEFAULT_OUT
   requireNewFile(out, args.force, io)
   if (args.inventory !== undefined && !isPlaybook(text))
-    throw new Quit('usage', `--inventory goes with a playbook of Ansible, and ${args.file} is none`)
+    throw new Quit('usage', `--inventory only applies to an Ansible playbook, and ${args.file} is not one`)
   const from = `Translated from ${basename(args.file)} by runbook import. Lines with TODO say what has to be seen to.`
   const plays = isPlaybook(text) ? playbookOf(text, { ...args, out, from }, io) : undefined
   const imported =
@@ -59,7 +59,8 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
             'For a cluster that stands already, `runbook init --from ssh://MANAGER` knows more: ids of replicas, for example.',
           ],
         }))
-  if ('message' in imported) throw new Quit('invalid', `${args.file}:${imported.line}: ${clean(imported.message)}`)
+  if ('message' in imported)
+    throw new Quit('invalid', `${args.file}:${imported.line}: ${clean(imported.message)}`)
   writeDraft(imported.draft, out, io)
   if (plays !== undefined && 'templates' in plays)
     writeTemplates(plays.templates, dirname(resolve(io.cwd, out)), io)
@@ -81,7 +82,8 @@ function experiment(text: string, args: ImportArgs, io: Io): number {
   const path = resolve(io.cwd, out)
   const cluster = relative(dirname(path), resolve(io.cwd, args.playbook ?? DEFAULT_OUT))
   const imported = importExperiment(text, { cluster, file: basename(args.file) })
-  if ('message' in imported) throw new Quit('invalid', `${args.file}:${imported.line}: ${clean(imported.message)}`)
+  if ('message' in imported)
+    throw new Quit('invalid', `${args.file}:${imported.line}: ${clean(imported.message)}`)
   const head = `# Translated from ${JSON.stringify(basename(args.file))} by runbook import. TODO: where a fault does the like, let it, with its undo armed on the host.\n`
   save(out, `${head}${stringify(imported.drill, { lineWidth: 0 })}`, io)
   tell(args.file, imported.said, io)

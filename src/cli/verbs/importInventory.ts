@@ -69,7 +69,9 @@ function filesOf(kind: string, names: Iterable<string>, base: string): ReadonlyM
   const found = new Map<string, Values>()
   for (const name of names) {
     if (name.includes('/')) continue
-    const path = ENDINGS.map(ending => join(base, kind, `${name}${ending}`)).find(candidate => existsSync(candidate))
+    const path = ENDINGS.map(ending => join(base, kind, `${name}${ending}`)).find(candidate =>
+      existsSync(candidate),
+    )
     if (path === undefined) continue
     const files = statSync(path).isDirectory() ? filesIn(path) : [path]
     found.set(name, new Map(files.flatMap(file => [...valuesIn(file, relative(base, file))])))

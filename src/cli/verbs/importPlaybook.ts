@@ -70,7 +70,9 @@ function hostsOf(file: string, playbooks: string, io: Io): Surroundings['hosts']
   if (typeof text !== 'string') throw new Quit('usage', text.message, text.help)
   const parsed = inventoryAt(text, [dirname(path), playbooks])
   const imported =
-    'message' in parsed ? parsed : importInventory(parsed.inventory, parsed.beside, { name: 'hosts', head: [] })
+    'message' in parsed
+      ? parsed
+      : importInventory(parsed.inventory, parsed.beside, { name: 'hosts', head: [] })
   if ('message' in imported) throw new Quit('invalid', `${file}:${imported.line}: ${clean(imported.message)}`)
   const said = imported.said.map(note => ({ file, ...note }))
   return 'message' in parsed ? undefined : { ...parsed, ...imported, said }

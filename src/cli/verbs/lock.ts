@@ -33,7 +33,8 @@ export async function lock(args: LockArgs, io: Io): Promise<number> {
       if (args.json) io.out(`${JSON.stringify({ format: 'runbook.lock/1', hosts: seen })}\n`)
       else for (const lease of alike(seen)) io.out(`${leaseLine(lease)}\n`)
     } else await end(what, seen, reason, sessions, io)
-    for (const failure of unreachable) io.err(`${failure.host} could not be asked: ${clean(failure.message)}\n`)
+    for (const failure of unreachable)
+      io.err(`${failure.host} could not be asked: ${clean(failure.message)}\n`)
     return unreachable.length > 0 ? exits.unreachable : exits.ok
   } finally {
     await sessions.closeAll()
@@ -45,7 +46,11 @@ function alike(leases: readonly HostLease[]): readonly HostLease[] {
   const groups = new Map<string, HostLease>()
   for (const lease of leases) {
     // Ignore the timestamps, because a run locks its hosts a few milliseconds apart.
-    const identity = [lease.state, { ...lease.holder, since: '', ttlSeconds: 0 }, lease.ageSeconds === undefined]
+    const identity = [
+      lease.state,
+      { ...lease.holder, since: '', ttlSeconds: 0 },
+      lease.ageSeconds === undefined,
+    ]
     const key = lease.state === 'free' ? 'free' : JSON.stringify(identity)
     const first = groups.get(key)
     groups.set(key, first === undefined ? lease : { ...first, host: `${first.host},${lease.host}` })
@@ -97,7 +102,9 @@ async function end(
   sessions: Sessions,
   io: Io,
 ): Promise<void> {
-  const chosen = leases.filter(lease => lease.state === 'frozen' || (what === 'break' && lease.state !== 'free'))
+  const chosen = leases.filter(
+    lease => lease.state === 'frozen' || (what === 'break' && lease.state !== 'free'),
+  )
   const other = leases.find(lease => lease.state !== 'free' && !chosen.includes(lease))
   if (other)
     throw new Quit(

@@ -17,7 +17,7 @@ export async function mcp(
   const transport = new StdioServerTransport()
   // The transport does not close by itself when the client closes stdin.
   process.stdin.once('end', () => void transport.close())
-  for (const { file, digest } of served) io.err(`serving ${file} (${digest.slice(0, 12)}), to look at only\n`)
+  for (const { file, digest } of served) io.err(`serving ${file} (${digest.slice(0, 12)}), read-only\n`)
   await serve(served, io, transport)
   return exits.ok
 }

@@ -41,7 +41,7 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
       `runbook migrate ${file} --to REGISTRY.yml`,
     )
   if (cutover && back)
-    throw new Quit('usage', '--cutover and --back are two ways', 'leave one of the two out')
+    throw new Quit('usage', '--cutover and --back cannot be combined', 'leave one of the two out')
   const old = await loadValidPlaybook(file, io)
   // `--set` values apply only to the DTR playbook.
   const { set: _, ...plain } = io
@@ -102,7 +102,11 @@ async function agree(
   io: Io,
 ): Promise<void> {
   if (!io.interactive)
-    throw new Quit('unanswered', 'nobody is there to agree; nothing was copied', 'say it beforehand: --yes')
+    throw new Quit(
+      'unanswered',
+      'copying needs confirmation, but there is no terminal to ask on; nothing was copied',
+      'add --yes to confirm in advance',
+    )
   const question = `\nCopy ${count(images, 'image')} to ${names.into}? ${names.from} goes on as it is. [y/N] `
   if (!/^\s*y(es)?\s*$/i.test(await io.question(question)))
     throw new Quit('unanswered', 'not agreed to; nothing was copied')

@@ -71,7 +71,7 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
       : await render(saved, args.format, io.outPaint, args.out),
   )
   if (saved.level === 'snapshot' && saved.seen !== undefined)
-    io.err(`planned from what was seen ${age(saved.seen.at, io.clock.now())} ago\n`)
+    io.err(`planned from a snapshot taken ${age(saved.seen.at, io.clock.now())} ago\n`)
   requireAllowed(seen)
   if (saved.rehearsed !== undefined && !isClean(saved.rehearsed))
     throw new Quit(
@@ -100,7 +100,7 @@ async function look(
     if (!args.offline)
       throw new Quit(
         'usage',
-        '--from is of no use when the hosts are asked',
+        '--from has no effect when planning against the real hosts',
         'add --offline, or leave it out',
       )
     const snapshot = readSnapshot(args.from, io)
@@ -164,9 +164,17 @@ async function rehearsed(
 /** Throws if the flags conflict or a numeric flag is invalid. */
 function requireSense({ after, offline: isOffline, from, rehearse, faults, pairs, seed }: PlanArgs): void {
   if (after !== undefined && from !== undefined)
-    throw new Quit('usage', '--after and --from both say what is there', 'leave one of them out')
+    throw new Quit(
+      'usage',
+      '--after and --from cannot be combined: both describe the current state of the hosts',
+      'leave one of them out',
+    )
   if (after !== undefined && !isOffline && rehearse !== true)
-    throw new Quit('usage', '--after is of no use when the hosts are asked', 'add --offline or --rehearse')
+    throw new Quit(
+      'usage',
+      '--after has no effect when planning against the real hosts',
+      'add --offline or --rehearse',
+    )
   for (const [name, value] of Object.entries({ faults, pairs, seed }))
     if (value !== undefined && (!Number.isInteger(value) || value < 0))
       throw new Quit('usage', `--${name} takes a whole number from 0`)

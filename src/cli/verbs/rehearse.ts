@@ -88,9 +88,11 @@ async function drill(args: RehearseArgs, io: Io): Promise<number> {
       'this is a fault of runbook itself, please report it with the drill',
     )
   if (report.outcome !== 'done')
-    throw new Quit('failed', `the drill does not come to its end: ${report.outcomeDetail ?? report.outcome}`)
+    throw new Quit('failed', `the drill did not finish: ${report.outcomeDetail ?? report.outcome}`)
   io.err(`next: runbook drill plan ${quote(args.file)}\n`)
-  return verdicts(report.figures, loaded.drill).some(verdict => verdict.met === false) ? exits.unsteady : exits.ok
+  return verdicts(report.figures, loaded.drill).some(verdict => verdict.met === false)
+    ? exits.unsteady
+    : exits.ok
 }
 
 function lines(rehearsed: Rehearsed): string {

@@ -11,6 +11,7 @@ export async function show(
 ): Promise<number> {
   const saved = readSaved(args.plan, io)
   ;(io.page ?? io.out)(await render(saved, args.format, io.outPaint, args.plan))
-  if (saved.seen !== undefined) io.err(`the hosts were seen ${age(saved.seen.at, io.clock.now())} ago\n`)
+  if (saved.seen !== undefined)
+    io.err(`this plan is based on the state of the hosts ${age(saved.seen.at, io.clock.now())} ago\n`)
   return exits.ok
 }

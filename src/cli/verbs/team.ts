@@ -90,7 +90,7 @@ export async function approve(
       }
       await sleep(PAUSE_MS)
     }
-    io.err('no worker has counted it yet: runbook team start begins one\n')
+    io.err('no worker has registered the approval yet; start a worker with runbook team start\n')
     return exits.ok
   })
 }
@@ -121,7 +121,13 @@ export async function list(args: Place & { readonly json: boolean }, io: Io): Pr
         ]
       : [
           ...table(changes.map(change => [change.id, change.by, change.file, stageWords(change)])),
-          ...table(schedules.map(schedule => [schedule.name, `${schedule.does} of ${schedule.file}`, foundWords(schedule)])),
+          ...table(
+            schedules.map(schedule => [
+              schedule.name,
+              `${schedule.does} of ${schedule.file}`,
+              foundWords(schedule),
+            ]),
+          ),
         ]
     io.out(lines.map(line => `${line}\n`).join(''))
     return exits.ok

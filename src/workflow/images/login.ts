@@ -129,7 +129,12 @@ function readToken(text: string, nowMs: number): Token | undefined {
   }
 }
 
-function refused(registryUrl: URL, username: string | undefined, status: number, body: string): RegistryError {
+function refused(
+  registryUrl: URL,
+  username: string | undefined,
+  status: number,
+  body: string,
+): RegistryError {
   return new RegistryError(
     `${registryUrl.host} does not let ${username === undefined ? 'us in without a login' : `'${username}' in`}: it answers ${String(status)} ${wordsOf(body)}`.trimEnd(),
     username === undefined

@@ -78,7 +78,9 @@ export function partsOf({ bytes }: Pick<Manifest, 'bytes'>): Parts | undefined {
   if (document === undefined) return undefined
   const { manifests = [], config, layers = [], blobs = [], fsLayers = [] } = document
   // Schema 1 lists its layers under `fsLayers`.
-  const schema1Layers = listed(fsLayers)?.map(layer => ({ digest: (layer as { readonly blobSum?: unknown }).blobSum }))
+  const schema1Layers = listed(fsLayers)?.map(layer => ({
+    digest: (layer as { readonly blobSum?: unknown }).blobSum,
+  }))
   const lists = [listed(manifests), listed(layers), listed(blobs), schema1Layers]
   if (lists.some(list => list === undefined)) return undefined
   const [named = [], ...others] = lists

@@ -62,13 +62,16 @@ export async function openRegistry(config: OpenImageRegistry, options: WireOptio
         : ownNames(request, config.repositories),
     async *tags(repository) {
       // DTR denies tag requests for repositories that do not exist, so check for the repository first.
-      if (config.repositories !== undefined && !(await knows(request, config.repositories, repository))) return
+      if (config.repositories !== undefined && !(await knows(request, config.repositories, repository)))
+        return
       yield* pages(request, `${repository} pull`, `/v2/${repository}/tags/list?n=${String(PAGE)}`, 'tags')
     },
     ...manifests(request),
     ...blobs(request),
     prepare: repository =>
-      config.repositories === undefined ? Promise.resolve() : create(request, config.repositories, repository),
+      config.repositories === undefined
+        ? Promise.resolve()
+        : create(request, config.repositories, repository),
     own: path => documents(client, path),
     close: () => wire.close(),
   }
@@ -156,7 +159,8 @@ function nextOf(headers: Headers, currentPath: string): string | undefined {
 
 /** Lists repositories as 'namespace/name' through DTR's own API. */
 async function* ownNames(request: Ask, path: string): AsyncIterable<string> {
-  const get = async (at: string): Promise<Reply> => (await request(OWN_API, { method: 'GET', at }, [200])).reply
+  const get = async (at: string): Promise<Reply> =>
+    (await request(OWN_API, { method: 'GET', at }, [200])).reply
   for await (const { at, text } of followed(get, `${path}?pageSize=${String(PAGE)}`)) {
     const list = listIn(text, 'repositories')
     if (list === undefined)
@@ -295,7 +299,11 @@ function blobs(request: Ask): Pick<Registry, 'hasBlob' | 'blob' | 'takesPushes' 
       let at = `/v2/${repository}/blobs/${digest}`
       // Follow redirects, since the registry may redirect to an object store, which may redirect again.
       for (let hops = 0; hops < 5; hops++) {
-        const { reply } = await request(`${repository} pull`, { method: 'GET', at }, [200, 302, 307, 308, 404])
+        const { reply } = await request(
+          `${repository} pull`,
+          { method: 'GET', at },
+          [200, 302, 307, 308, 404],
+        )
         if (reply.status === 200) {
           const bytes = Number(reply.headers.get('content-length') ?? Number.NaN)
           return { body: reply.body, ...(Number.isInteger(bytes) && { bytes }) }

@@ -130,7 +130,8 @@ function inTurn(
     const first = turn++
     const attempt = (tried: number): void => {
       const member = members[(first + tried) % members.length]
-      const { hostname, port } = member === undefined ? registryUrl : new URL(`${registryUrl.protocol}//${member}`)
+      const { hostname, port } =
+        member === undefined ? registryUrl : new URL(`${registryUrl.protocol}//${member}`)
       const at = { hostname: hostname.replace(/^\[|\]$/g, ''), port }
       connect({ ...options, ...at }, (error, socket) => {
         if (error === null) done(null, socket)
@@ -153,7 +154,12 @@ function headersOf(raw: Dispatcher.ResponseData['headers']): Headers {
  * Creates the error for a request that got no response.
  * @param isGeneral false if the failure may be specific to this request, such as an upload too large for a proxy
  */
-function unanswered(registryUrl: URL, members: readonly string[], error: unknown, isGeneral: boolean): RegistryError {
+function unanswered(
+  registryUrl: URL,
+  members: readonly string[],
+  error: unknown,
+  isGeneral: boolean,
+): RegistryError {
   const { message, code = '' } = error as NodeJS.ErrnoException
   const reason = message === '' ? code : message
   const isCertificate = /CERT|SELF_SIGNED|ALTNAME|UNABLE_TO/.test(code)

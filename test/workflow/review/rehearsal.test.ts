@@ -101,8 +101,8 @@ describe('plan --rehearse', () => {
   })
 
   it.each([
-    [{ after: 'x.yml', from: 'y.json' }, /both say what is there/],
-    [{ after: 'x.yml', offline: false }, /of no use when the hosts are asked/],
+    [{ after: 'x.yml', from: 'y.json' }, /cannot be combined/],
+    [{ after: 'x.yml', offline: false }, /has no effect when planning against the real hosts/],
     [{ faults: -1 }, /--faults takes a whole number/],
     [{ seed: 1.5 }, /--seed takes a whole number/],
   ])('refuses %j', async (args, message) => {
