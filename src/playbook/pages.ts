@@ -92,15 +92,15 @@ export const pages: readonly RulePage[] = [
   {
     code: 'RB0217',
     severity: 'error',
-    title: '`swarm.nodes` names a host that is no node',
-    why: '`swarm.nodes` names a host that is not part of the swarm',
+    title: '`swarm.nodes` names a host that is not part of the swarm',
+    why: 'Labels and availability can only be set for managers and workers of the swarm.',
     fix: 'Use the similar name that the message shows, or name the host under `swarm.workers`.',
   },
   {
     code: 'RB0218',
     severity: 'error',
-    title: 'Two sections make a swarm',
-    why: 'The playbook has both a `ucp` and a `swarm` section',
+    title: 'The playbook has both a `ucp` and a `swarm` section',
+    why: '`ucp` starts a swarm with UCP on it, and `swarm` starts one without UCP. A host can be in only one swarm.',
     fix: 'Keep either the `ucp` section or the `swarm` section, and delete the other.',
   },
   {
