@@ -3,16 +3,13 @@ import { factKey, type Facts } from './fact.ts'
 import { OWED_FACT } from './owed.ts'
 import type { Step } from './step.ts'
 
-/** What a step does to what is there, in the words of a merge request's summary. */
+/** The type of change that a step makes, as shown in the summary of a merge request. */
 export type Action = 'create' | 'update' | 'delete'
 
-/**
- * 'create': nothing of its goal is there yet. 'delete': its goal is that something is not there. Else, and for what could
- * not be seen, 'update': it is the cautious word of the three.
- */
+/** Returns 'create' if nothing of the unmet goal exists yet, 'delete' if the goal is an absence, and 'update' otherwise or when unknown. */
 export function actionOf(step: Step, facts: Facts): Action {
-  const missing = step.goal.filter(check => !holds(check, facts))
-  if (missing.length === 0) return 'update'
-  if (missing.every(check => check.is === null && check.fact !== OWED_FACT)) return 'delete'
-  return missing.every(check => facts.get(factKey(check)) === null) ? 'create' : 'update'
+  const unmet = step.goal.filter(check => !holds(check, facts))
+  if (unmet.length === 0) return 'update'
+  if (unmet.every(check => check.is === null && check.fact !== OWED_FACT)) return 'delete'
+  return unmet.every(check => facts.get(factKey(check)) === null) ? 'create' : 'update'
 }

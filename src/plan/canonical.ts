@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto'
 import type { Digest, Json, Plan } from './step.ts'
 
 /**
- * JSON with sorted keys and no spaces: the same value always gives the same bytes. Undefined members are left out.
- * @throws TypeError for what JSON cannot say (undefined, a function, a Map, NaN): it would be lost without a trace
+ * Serializes JSON with sorted keys and no whitespace, so that equal values give equal bytes. Omits undefined members.
+ * @throws TypeError for values that JSON would silently lose, such as a function, a Map or NaN
  */
 export function canonical(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonical).join(',')}]`
@@ -27,16 +27,16 @@ function notJson(value: unknown): TypeError {
   return new TypeError(`not JSON, so it has no canonical form: ${String(value)}`)
 }
 
-/** sha256 of the canonical bytes. */
+/** Returns the sha256 of a value's canonical JSON. */
 export function digest(value: Json | object): Digest {
   return createHash('sha256').update(canonical(value)).digest('hex')
 }
 
 const digests = new WeakMap<Plan, Digest>()
 
-/** The same for a plan, which never changes: a run needs it again and again, and a rehearsal thousands of times. */
+/** Returns the digest of a plan. Cached, because plans are immutable and a rehearsal needs the digest thousands of times. */
 export function planDigest(plan: Plan): Digest {
-  const known = digests.get(plan) ?? digest(plan)
-  digests.set(plan, known)
-  return known
+  const result = digests.get(plan) ?? digest(plan)
+  digests.set(plan, result)
+  return result
 }

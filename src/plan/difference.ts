@@ -2,16 +2,16 @@ import { canonical, digest } from './canonical.ts'
 import { showOp } from './show.ts'
 import type { Digest, Op, Plan, Step, StepId } from './step.ts'
 
-/** One step that is in both plans and not the same. */
+/** A step that exists in both plans but differs. */
 export interface ChangedStep {
   readonly step: StepId
-  /** Names of the members that differ, sorted: 'run', 'goal', 'needs', 'risk', ... */
+  /** Sorted names of the members that differ, such as 'goal' or 'run'. */
   readonly members: readonly string[]
-  /** What is run, as it is shown, where that differs: in one plan only. */
+  /** The commands that appear in only one of the two plans, formatted for display. */
   readonly commands: { readonly removed: readonly string[]; readonly added: readonly string[] }
 }
 
-/** How one plan differs from another, by step id. Order says nothing: an inserted step renumbers nobody. */
+/** The differences between two plans. Steps are matched by id, not by position. */
 export interface PlanDifference {
   readonly from: Digest
   readonly to: Digest
@@ -19,39 +19,38 @@ export interface PlanDifference {
   readonly removed: readonly StepId[]
   readonly changed: readonly ChangedStep[]
   readonly unchanged: number
-  /** Beside the steps: 'playbook', 'facts', 'hosts', 'quorums', 'name'. */
+  /** Differences outside the steps: 'name', 'playbook', 'facts', 'hosts', 'quorums' or 'order'. */
   readonly inputs: readonly string[]
 }
 
-/** Compares two plans. Pure and complete: plans without a difference here have the same digest. */
+/** Compares two plans. If no difference is reported, both have the same digest. */
 export function difference(before: Plan, after: Plan): PlanDifference {
-  const old = new Map(before.steps.map(step => [step.id, step]))
-  const now = new Map(after.steps.map(step => [step.id, step]))
+  const oldSteps = new Map(before.steps.map(step => [step.id, step]))
+  const newSteps = new Map(after.steps.map(step => [step.id, step]))
   const common = after.steps.flatMap(step => {
-    const was = old.get(step.id)
-    return was === undefined ? [] : [{ was, step }]
+    const oldStep = oldSteps.get(step.id)
+    return oldStep === undefined ? [] : [{ was: oldStep, step }]
   })
-  const changed = common.filter(({ was, step }) => canonical(was) !== canonical(step))
+  const changed = common.filter(({ was: oldStep, step }) => canonical(oldStep) !== canonical(step))
   return {
     from: digest(before),
     to: digest(after),
-    added: after.steps.filter(step => !old.has(step.id)).map(step => step.id),
-    removed: before.steps.filter(step => !now.has(step.id)).map(step => step.id),
-    changed: changed.map(({ was, step }) => changedStep(was, step)),
+    added: after.steps.filter(step => !oldSteps.has(step.id)).map(step => step.id),
+    removed: before.steps.filter(step => !newSteps.has(step.id)).map(step => step.id),
+    changed: changed.map(({ was: oldStep, step }) => changedStep(oldStep, step)),
     unchanged: common.length - changed.length,
     inputs: inputs(before, after),
   }
 }
 
-/** Whether nothing at all differs. */
-export function isSame(between: PlanDifference): boolean {
-  return between.from === between.to
+export function isSame(planDifference: PlanDifference): boolean {
+  return planDifference.from === planDifference.to
 }
 
-function changedStep(was: Step, step: Step): ChangedStep {
-  const [a, b] = [members(was), members(step)]
-  const names = [...new Set([...a.keys(), ...b.keys()])].filter(name => a.get(name) !== b.get(name)).sort()
-  const [before, after] = [was.run.map(shown), step.run.map(shown)]
+function changedStep(oldStep: Step, step: Step): ChangedStep {
+  const [oldMembers, newMembers] = [members(oldStep), members(step)]
+  const names = [...new Set([...oldMembers.keys(), ...newMembers.keys()])].filter(name => oldMembers.get(name) !== newMembers.get(name)).sort()
+  const [before, after] = [oldStep.run.map(shown), step.run.map(shown)]
   return {
     step: step.id,
     members: names,
@@ -62,7 +61,7 @@ function changedStep(was: Step, step: Step): ChangedStep {
   }
 }
 
-/** A file's content is part of what is run, and too long to show: its digest stands for it. */
+/** Formats an operation for comparison. A file's content is too long to show, so its digest is appended. */
 function shown(op: Op): string {
   const text = showOp(op)
   return 'write' in op ? `${text} sha256:${digest([op.content]).slice(0, 12)}` : text
@@ -73,9 +72,9 @@ function members(step: Step): ReadonlyMap<string, string> {
 }
 
 function inputs(before: Plan, after: Plan): readonly string[] {
-  const order = (plan: Plan): string => canonical(plan.steps.map(step => step.id).filter(id => both.has(id)))
+  const order = (plan: Plan): string => canonical(plan.steps.map(step => step.id).filter(id => sharedIds.has(id)))
   const ids = new Set(before.steps.map(step => step.id))
-  const both = new Set(after.steps.map(step => step.id).filter(id => ids.has(id)))
+  const sharedIds = new Set(after.steps.map(step => step.id).filter(id => ids.has(id)))
   return [
     ...(before.name === after.name ? [] : ['name']),
     ...(before.from.playbook === after.from.playbook ? [] : ['playbook']),

@@ -1,16 +1,20 @@
 import type { Command, Digest, HostName } from './step.ts'
 import type { Exit } from './fact.ts'
 
-/** The nouns of a drill: what is broken on purpose, what is done about it, and what is measured meanwhile. */
+/** Types for disaster-recovery drills: the injected faults, the recovery phases and the measurements. */
 
 /**
- * How real a drill is; the report names it. 'tabletop': no host is touched, people decide and write down. 'readiness': hosts are asked
- * whether the drill could begin. 'rehearse': all of it on pretended hosts. 'isolated': on hosts that may be thrown away. 'live': on the cluster.
+ * How realistic a drill is:
+ * - tabletop: people decide and take notes, and no host is contacted.
+ * - readiness: hosts are only checked for whether the drill could start.
+ * - rehearse: the drill runs on simulated hosts.
+ * - isolated: the drill runs on disposable hosts.
+ * - live: the drill runs on the real cluster.
  */
 export const drillModes = ['tabletop', 'readiness', 'rehearse', 'isolated', 'live'] as const
 export type DrillMode = (typeof drillModes)[number]
 
-/** What a client can do, each tried from the client's side by a canary of its own. */
+/** Client operations whose availability a drill measures, each with its own recurring test request (canary). */
 export const services = ['pull', 'push', 'metadata'] as const
 export type Service = (typeof services)[number]
 
@@ -31,34 +35,34 @@ export const faultKinds = [
 ] as const
 export type FaultKind = (typeof faultKinds)[number]
 
-/** One fault on some hosts. Times are seconds, sizes megabytes. */
+/** A fault that is injected on some hosts. */
 export interface FaultSpec {
   readonly do: FaultKind
   readonly hosts: readonly HostName[]
-  /** Whom a partition keeps away: hosts on the other side. */
+  /** For 'partition': the hosts that become unreachable. */
   readonly peers: readonly HostName[]
-  /** A timer on the host undoes it after so long, whatever becomes of the controller. */
+  /** A timer on the host undoes the fault after this time, even if the controller has died. */
   readonly undoAfterSeconds: number
-  /** 'stop-containers': beginning of the containers' names. */
+  /** For 'stop-containers': the prefix of the container names. */
   readonly match?: string
-  /** 'stop-service': unit of systemd. */
+  /** For 'stop-service': the systemd unit. */
   readonly unit?: string
-  /** 'fill-disk': folder whose file system is filled, and how much stays free. */
+  /** For 'fill-disk': a folder on the file system to fill. `leaveMb` stays free. */
   readonly path?: string
   readonly leaveMb?: number
-  /** 'slow-storage': delay of each packet. */
+  /** For 'slow-storage': the delay added to each packet. */
   readonly byMilliseconds?: number
-  /** 'skew-clock': how far, forward. */
+  /** For 'skew-clock': how far the clock is set forward. */
   readonly bySeconds?: number
 }
 
 interface PhaseHead {
-  /** 'fault', or 'fault-2' for the second of a kind, or its own name: names answers and steps. */
+  /** The phase's own name, or its kind with a counter ('fault', 'fault-2'). Used to name answers and steps. */
   readonly id: string
   readonly title: string
-  /** Passed when the phase has ended: a place to look at each other and say go on. */
+  /** Name of a checkpoint after the phase, at which the team confirms that the drill continues. */
   readonly checkpoint?: string
-  /** What the plan on paper allows it. */
+  /** The time that the written recovery plan allows for this phase. */
   readonly plannedSeconds?: number
 }
 
@@ -67,9 +71,9 @@ export type AnswerType = 'integer' | 'number' | 'string' | 'boolean'
 export type Phase = PhaseHead &
   (
     | { readonly kind: 'fault'; readonly faults: readonly FaultSpec[] }
-    /** A set of backups is made, as `runbook backup create` does; a recovery that restores takes it. */
+    /** Creates a backup set like `runbook backup create`, for a later phase to restore. */
     | { readonly kind: 'backup' }
-    /** 'monitor': noticed by the drill's own canaries and quorums. 'human': somebody says so. */
+    /** Waits until the outage is detected, either by the drill's own checks ('monitor') or by a person ('human'). */
     | {
         readonly kind: 'detect'
         readonly by: 'human' | 'monitor'
@@ -86,14 +90,14 @@ export type Phase = PhaseHead &
         readonly kind: 'recover' | 'failback'
         readonly recipe: string
         readonly hosts: readonly HostName[]
-        /** Faults are undone first: what was broken comes back (a host that is switched on again). */
+        /** True if the faults are undone before the recovery, as when a host is switched on again. */
         readonly undoFaults: boolean
       }
     | {
         readonly kind: 'verify'
         readonly withinSeconds: number
         readonly soakSeconds: number
-        /** 'full': as many up as before the drill. 'majority': more than half of those that are members. */
+        /** 'full' requires as many members up as before the drill. 'majority' requires more than half. */
         readonly groups: 'full' | 'majority'
       }
     | {
@@ -104,7 +108,7 @@ export type Phase = PhaseHead &
       }
   )
 
-/** The drill ends early, and its faults are undone, when this is so for `forSeconds`. Absent members do not matter. */
+/** Aborts the drill and undoes its faults once the condition has held for `forSeconds`. Absent members are ignored. */
 export interface AbortRule {
   readonly quorum?: string
   readonly below?: number
@@ -115,25 +119,24 @@ export interface AbortRule {
 export const requirements = ['quorums-full', 'canaries-good', 'on-call-acked', 'business-hours'] as const
 export type Requirement = (typeof requirements)[number]
 
-/** Something that earlier drills showed to be wanting. */
+/** A weakness that an earlier drill revealed. */
 export interface Shortcoming {
   readonly what: string
-  /** Who puts it right. */
+  /** The person responsible for the fix. */
   readonly owner: string
-  /** By which date, as 'YYYY-MM-DD'. */
+  /** The due date, as 'YYYY-MM-DD'. */
   readonly due: string
 }
 
-/** What rules about continuity ask of a drill beside its figures. Only what its file says is there. */
+/** Optional records that business-continuity standards require of a drill, copied from the drill file. */
 export interface DrillRecords {
-  /** Where the scenario comes from. */
+  /** The analysis that the scenario is based on. */
   readonly analysis?: string
-  /** Whose services it concerns. */
+  /** The suppliers whose services the drill involves. */
   readonly suppliers?: readonly string[]
   readonly shortcomings?: readonly Shortcoming[]
 }
 
-/** These members alone, of whatever has them. */
 export function recordsOf({ analysis, suppliers, shortcomings }: DrillRecords): DrillRecords {
   return {
     ...(analysis !== undefined && { analysis }),
@@ -142,14 +145,14 @@ export function recordsOf({ analysis, suppliers, shortcomings }: DrillRecords): 
   }
 }
 
-/** A drill as meant: names resolved to hosts, times in seconds, defaults filled in. */
+/** A validated drill, with host names resolved, times in seconds and defaults applied. */
 export interface Drill extends DrillRecords {
   readonly name: string
   readonly title: string
   readonly owner?: string
-  /** Overdue when the last whole one is older. */
+  /** The drill is overdue if its last complete run is older than this. */
   readonly cadenceDays?: number
-  /** Controls of standards that its report supports evidence for. */
+  /** Controls of compliance standards for which the report provides evidence. */
   readonly controls: readonly string[]
   readonly mode: DrillMode
   readonly objectives: {
@@ -165,21 +168,21 @@ export interface Drill extends DrillRecords {
   readonly maxDurationSeconds: number
   readonly canaries: {
     readonly from: HostName
-    /** So many good ones in a row say that a service is back. */
+    /** Number of consecutive successful requests after which a service counts as recovered. */
     readonly goodRun: number
     readonly everySeconds: { readonly [service in Service]?: number }
   }
   readonly phases: readonly Phase[]
 }
 
-/** What a canary saw. `digest`: of the image that was written or read. */
+/** The result of one test request. `digest` identifies the image that was pushed or pulled. */
 export interface CanarySeen {
   readonly ok: boolean
   readonly digest?: string
   readonly detail?: string
 }
 
-/** How one canary is tried: words for a host, and what their end says. Made by the catalog, tried by the run. */
+/** One test request: the command to run on a host, and the parser for its result. */
 export interface CanaryLine {
   readonly host: HostName
   readonly command: Command
@@ -187,19 +190,19 @@ export interface CanaryLine {
   readonly read: (exit: Exit) => CanarySeen
 }
 
-/** The ways to try a service as a client does. */
+/** The test requests that exercise a service as a client would. */
 export interface Canaries {
-  /** Makes what the others need (a place to write to). May be done again. */
+  /** Creates the repository that the other requests write to. Idempotent. */
   readonly prepare: CanaryLine
   readonly pull: (digest: string) => CanaryLine
   readonly push: (tag: string) => CanaryLine
   readonly metadata: (name: string) => CanaryLine
-  /** Whether a tag is there now, whole, with this digest. */
+  /** Checks that a tag exists, is complete and has this digest. */
   readonly find: (tag: string, digest: string) => CanaryLine
   readonly findMetadata: (name: string) => CanaryLine
 }
 
-/** A drill and where it came from, for the journal: the same file again gives the same digest. */
+/** Digests of the drill file and the playbook, recorded in the journal. */
 export interface DrillIdentity {
   readonly file: Digest
   readonly playbook: Digest

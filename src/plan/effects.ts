@@ -11,19 +11,19 @@ export function isOwn({ kind }: Pick<Step, 'kind'>): boolean {
 /** The changes that a step makes on a host, worked out once for all later checks. */
 export interface Effects {
   readonly step: Step
-  /** Undefined: the step may change anything. */
+  /** Undefined if the step may change anything. */
   readonly touches: Touches | undefined
   /** Paths whose state after the step is known: null if removed, else the expected answer. */
   readonly results: readonly { readonly path: string; readonly is: Json }[]
   /** Paths that the step writes directly, to an unknown state. */
   readonly writes: readonly string[]
-  /** `writes` and the paths of `touches`. */
+  /** All of `writes`, plus the paths in `touches`. */
   readonly paths: readonly string[]
   /** The text of commands that are too complex to tell which paths they write. */
   readonly text: string
 }
 
-/** A product's step starts programs, and leaves the files of playbook steps alone unless it writes them. */
+/** A product's step may start programs, but does not change the files of playbook steps unless it writes them directly. */
 const PRODUCT_TOUCHES: Touches = { programs: { spare: [] } }
 
 /** Returns the effects of a step for each host that it changes. */

@@ -2,67 +2,67 @@ import type { Command, FactRef, HostName, Json } from './step.ts'
 import { canonical } from './canonical.ts'
 import type { ShellCheck } from './shellCheck.ts'
 
-/** How a command ended. `code` undefined: nobody knows (the link died). It is never success. */
+/** The result of a command. `code` is undefined if the outcome is unknown, as after a lost connection. */
 export interface Exit {
   readonly code: number | undefined
   readonly stdout: string
   readonly stderr: string
-  /** It ran out of its time and its process group was killed; `code` is then 124. */
+  /** The command timed out and its process group was killed. `code` is 124. */
   readonly timedOut?: true
-  /** A person had its process group killed; `code` is then undefined. */
+  /** The user aborted the command and its process group was killed. `code` is undefined. */
   readonly aborted?: true
-  /** It was over at the first look, so nobody can say whether it was so before we came. */
+  /** The command had already finished at the first poll, so it may have finished before this run attached. */
   readonly atOnce?: true
-  /** It was still at work when it was given up, well past its time limit; `code` is then undefined. */
+  /** The command was still running, long past its timeout, when runbook gave up. `code` is undefined. */
   readonly atWork?: true
-  /** Of a question: when it was sent and its answer came, by the controller's clock. */
+  /** For a fact query: when it was sent and answered, by the controller's clock. */
   readonly asking?: { readonly askedMs: number; readonly answeredMs: number }
 }
 
 /**
- * A read-only question and its pure answer.
- * `parse` answers null for "there is none" and undefined for "could not tell"; the two are never mixed up.
+ * A read-only probe of a host, and the parser for its output. `parse` returns null for "does not exist" and undefined for
+ * "could not tell". Never confuse the two.
  */
 export interface Fact<Answer extends Json = Json> {
   readonly name: string
-  /** What the answer means, its shape, and the source of the vendor facts behind it. */
+  /** Documents the answer's meaning and shape, and the vendor source that it relies on. */
   readonly about: string
-  /** The answer is secret (a join token): it is masked everywhere and never stored. */
+  /** The answer is a secret, such as a join token. It is masked everywhere and never stored. */
   readonly secret?: true
-  /** 'host': only effects on that host can change it. 'cluster': any effect can. */
+  /** 'host' if only changes on that host affect the answer, 'cluster' if changes on any host can. */
   readonly scope: 'host' | 'cluster'
-  /** The answer changes by itself (a clock, free space): it may lead to findings, and is no part of what a plan was made from. */
+  /** The answer changes on its own, like a clock or free disk space. It may produce findings but is not part of the plan's digest. */
   readonly volatile?: true
-  /** It reads what the kernel and files of the machine's own say at once, so no time limit is kept: that costs the host two processes. */
+  /** The probe returns immediately, so it runs without a timeout. A timeout would cost the host two extra processes. */
   readonly quick?: true
-  /** For people without the tool: how a shell picks a late value out of what the probe prints, by `pick`. */
+  /** Shell commands that extract each `pick` from the probe's output, for the printed runbook. */
   readonly picks?: { readonly [pick: string]: string }
-  /** Whom it is about, for people who wait for it: 'UCP on m2'. */
+  /** Names what is being waited for in progress messages, such as 'UCP on m2'. */
   subject?(args: Json | undefined, host: HostName): string
-  /** Why an answer is not the one that is waited for, in the host's own words, or what a person can do about it. Undefined: it does not say. */
+  /** Explains why an answer is not the awaited one, or what to do about it. Returns undefined if there is no explanation. */
   reason?(seen: Answer | null, host: HostName): string | undefined
   probe(args: Json | undefined): Command
-  /** @param masked hides secrets in words of a host that are quoted, as a whole: cut first, one would show by half */
+  /** @param masked hides secrets in quoted output. Call it before truncating, or part of a secret could remain visible */
   parse(exit: Exit, args: Json | undefined, masked?: (text: string) => string): Answer | null | undefined
-  /** How a host can tell by itself whether a check `is` holds. Absent or undefined: only the parser can. */
+  /** Returns patterns with which the host can evaluate a check itself, or undefined if only `parse` can. */
   shellCheck?(args: Json | undefined, is: Json): ShellCheck | undefined
 }
 
-/** What is known or expected, by `factKey`. Absent means unknown. */
+/** Known or expected answers by `factKey`. A missing key means unknown. */
 export type Facts = ReadonlyMap<string, Json>
 
 /**
- * A question that knows the type of its answer. `answer` is never set. The type is an alias, never an interface, which the compiler does
- * not take for JSON. Snapshots keep answers: a member that joins the type later is optional.
+ * A fact query that carries its answer's type. `answer` exists only for the compiler.
+ * Declare answer types as aliases, because interfaces are not assignable to Json. Members added later must be optional, because
+ * snapshots store old answers.
  */
 export type Question<Answer extends Json> = FactRef & { readonly answer?: Answer }
 
-/** The question of a fact to one host. */
 export function ask<Answer extends Json>(fact: Fact<Answer>, host: HostName, args?: Json): Question<Answer> {
   return { fact: fact.name, host, ...(args !== undefined && { args }) }
 }
 
-/** Null: there is none. Undefined: nobody could tell. */
+/** Returns the answer to a query: null if the thing does not exist, undefined if the answer is unknown. */
 export function answerTo<Answer extends Json>(
   question: Question<Answer>,
   facts: Facts,
@@ -70,12 +70,12 @@ export function answerTo<Answer extends Json>(
   return facts.get(factKey(question)) as Answer | null | undefined
 }
 
-/** The key of one question: `fact@host`, and the canonical args where there are any. */
+/** Returns the key of a query: `fact@host`, followed by the canonical JSON of its arguments, if any. */
 export function factKey(ref: FactRef): string {
   return `${ref.fact}@${ref.host}${ref.args === undefined ? '' : ` ${canonicalArgs(ref.args)}`}`
 }
 
-/** Keys are made far more often than questions, and plain data does not change once it is part of one. */
+/** Cached, because keys are computed very often and query arguments are immutable. */
 const known = new WeakMap<object, string>()
 
 function canonicalArgs(args: Json): string {

@@ -2,12 +2,12 @@ import { isOfPlaybook } from './only.ts'
 import type { HostName, Plan, Step, StepId } from './step.ts'
 import { needing } from './without.ts'
 
-/** Hosts that failed within groups which may lose some (`Step.mayFail`). */
+/** Tracks the failed hosts of groups that tolerate failures (`Step.mayFail`). */
 export class Failing {
-  /** By group. */
+  /** Failed hosts by group name. */
   readonly #hosts = new Map<string, Set<HostName>>()
 
-  /** Counts a step that failed. Answers whether the others may go on. */
+  /** Records a failed step. Returns true if its group is still within its failure limit. */
   tolerates({ host, mayFail }: Step): boolean {
     if (mayFail === undefined) return false
     const hosts = this.#hosts.get(mayFail.group) ?? new Set()
@@ -21,39 +21,38 @@ export class Failing {
 }
 
 /**
- * What of a plan goes on while some hosts take no further steps. Pure.
+ * Returns the steps that can continue after some hosts have failed. Pure.
  *
- * A step that needs such a host waits for the next run, and so does what needs that step. Where others do the same work on their hosts, order
- * alone made the next ones wait, and they go on. Steps of products never do: each leans on all before it.
- * @param isDone steps that nobody has to wait for
+ * A step that needs a failed host is postponed to the next run, and so are its dependents. The exception is a step that also
+ * runs on healthy hosts: its dependents continue. Product steps never continue, because each relies on all earlier steps.
  */
 export function goOn(
   plan: Plan,
-  out: readonly HostName[],
+  failedHosts: readonly HostName[],
   isDone: (step: StepId) => boolean,
 ): readonly Step[] {
-  const needs = needing(plan, out)
-  const working = new Set(plan.steps.filter(({ host }) => !out.includes(host)).map(workOf))
-  const left = new Set<StepId>()
-  /** Steps that are left and that nobody has to wait for, with what they would have waited for. */
-  const passed = new Map<StepId, readonly StepId[]>()
-  const going: Step[] = []
+  const needsFailedHost = needing(plan, failedHosts)
+  const workOnOtherHosts = new Set(plan.steps.filter(({ host }) => !failedHosts.includes(host)).map(workOf))
+  const postponed = new Set<StepId>()
+  /** Postponed steps that do not block their dependents, mapped to their own dependencies. */
+  const bypassed = new Map<StepId, readonly StepId[]>()
+  const continuable: Step[] = []
   for (const step of plan.steps) {
     if (isDone(step.id)) continue
-    const own = [...new Set(step.needs.flatMap(need => passed.get(need) ?? [need]))]
-    const isWanting = own.some(need => left.has(need))
-    const isOwn = step.barrier === true || isOfPlaybook(step)
-    if (!isWanting && isOwn && (step.barrier === true || needs(step) === undefined)) {
-      going.push({ ...step, needs: own })
+    const dependencies = [...new Set(step.needs.flatMap(need => bypassed.get(need) ?? [need]))]
+    const isBlocked = dependencies.some(need => postponed.has(need))
+    const isPlaybookStep = step.barrier === true || isOfPlaybook(step)
+    if (!isBlocked && isPlaybookStep && (step.barrier === true || needsFailedHost(step) === undefined)) {
+      continuable.push({ ...step, needs: dependencies })
       continue
     }
-    left.add(step.id)
-    if (!isWanting && isOwn && working.has(workOf(step))) passed.set(step.id, own)
+    postponed.add(step.id)
+    if (!isBlocked && isPlaybookStep && workOnOtherHosts.has(workOf(step))) bypassed.set(step.id, dependencies)
   }
-  return going
+  return continuable
 }
 
-/** The same for a step on each of its hosts: 'step.file:release' of 'step.file@w1:release'. */
+/** Returns 'step.file:release' for 'step.file@w1:release'. */
 function workOf({ id }: Step): string {
   return id.replace(/@[^:]*/, '')
 }

@@ -1,9 +1,6 @@
 import type { Finding, RulePage } from './finding.ts'
 
-/**
- * Makes findings whose severity is their page's, so that no finding is without a page.
- * @throws when a code has no page: a mistake in the code, not in a playbook.
- */
+/** Returns a function that creates findings with the severity from their explain page. That function throws for a code without a page. */
 export function finder(pages: readonly RulePage[]) {
   const severities = new Map(pages.map(page => [page.code, page.severity]))
   return (code: string, path: Finding['path'], message: string, help?: string): Finding => {

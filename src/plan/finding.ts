@@ -1,28 +1,28 @@
-/** Something a rule has to say about a playbook, a plan or what was seen on the hosts. */
+/** An error, warning or note about a playbook, a plan or the state of a host. */
 export interface Finding {
-  /** 'RB0312'. Never reused. `runbook explain RB0312` prints its page. */
+  /** A code such as 'RB0312', never reused. `runbook explain RB0312` prints its page. */
   readonly code: string
   readonly severity: 'error' | 'warning' | 'note'
   readonly message: string
-  /** Where in the playbook: keys and indexes from the top. Empty: the file as a whole. */
+  /** Keys and indexes from the playbook's root. Empty for the file as a whole. */
   readonly path: readonly (string | number)[]
-  /** What to do. */
+  /** Advice on how to fix the problem. */
   readonly help?: string
-  /** The host it was seen on, when it comes from facts. */
+  /** The host concerned, if the finding comes from facts. */
   readonly host?: string
 }
 
-/** The page of one code for `explain`. */
+/** The page that `runbook explain` prints for a finding code. */
 export interface RulePage {
   readonly code: string
   readonly title: string
   readonly severity: Finding['severity']
   /** Why the rule exists. */
   readonly why: string
-  /** What to do about it. */
+  /** How to fix the problem. */
   readonly fix: string
-  /** A playbook may accept it with a reason (`accept: [{code, reason}]`); it is then a note. */
+  /** A playbook may accept the finding with `accept: [{code, reason}]`, which turns it into a note. */
   readonly acceptable?: true
-  /** Where the vendor or its users say so: public addresses, or a title where there is none. */
+  /** References for the rule: public URLs, or titles of documents that have none. */
   readonly sources?: readonly string[]
 }

@@ -21,8 +21,8 @@ export function influence(effects: Effects, check: Check, asking: Step): Influen
   // A mount point is among the paths that its step touches, and is checked as a mount, not as a file.
   const isFile = path !== undefined && asking.touches?.paths?.includes(path) !== true
   for (const result of isFile ? effects.results : []) {
-    const known = compareResult(result, path ?? '', check)
-    if (known !== 'none') return known
+    const verdict = compareResult(result, path ?? '', check)
+    if (verdict !== 'none') return verdict
   }
   const mayChange = isFile ? changesFile(effects, path, check) : changesSetting(effects, check, asking)
   return mayChange || changesByName(effects, check) ? 'may' : 'none'
@@ -34,17 +34,17 @@ function changesCommand(
   argv: readonly string[],
   asking: Step,
 ): boolean {
-  const used = plainPaths(argv)
-  if (used === undefined || used.writes.length > 0) return true
+  const accessed = plainPaths(argv)
+  if (accessed === undefined || accessed.writes.length > 0) return true
   const changed = [...paths, ...results.map(({ path }) => path)]
-  if (used.reads.some(path => changed.some(other => overlap(path, other)))) return true
+  if (accessed.reads.some(path => changed.some(other => overlap(path, other)))) return true
   if (touches?.programs === undefined) return false
-  // Other programs leave alone a file that the asking step writes itself. A command of the playbook may not.
+  // Assume that other programs do not change a file that the checked step writes itself. Playbook commands might.
   const ownFiles = touches.commands
     ? []
-    : commandsOf(asking).flatMap(one => plainPaths(one.argv)?.writes ?? [])
+    : commandsOf(asking).flatMap(command => plainPaths(command.argv)?.writes ?? [])
   const spared = [...touches.programs.spare, ...ownFiles]
-  return used.reads.some(path => isVolatile(path) || !spared.some(folder => isIn(path, folder)))
+  return accessed.reads.some(path => isVolatile(path) || !spared.some(folder => isIn(path, folder)))
 }
 
 function changesFile({ touches, paths, text }: Effects, path: string, check: Check): boolean {
@@ -64,10 +64,10 @@ function changesSetting(
   if (member(check.args, 'port') !== undefined || member(check.args, 'url') !== undefined)
     return touches?.programs !== undefined
   const subject = subjectOf(check)
-  if (subject !== undefined && step.goal.some(own => own.fact === check.fact && subjectOf(own) === subject))
+  if (subject !== undefined && step.goal.some(goalCheck => goalCheck.fact === check.fact && subjectOf(goalCheck) === subject))
     return true
   if (subject !== undefined && mentions(text, subject)) return true
-  // A setting is stored in the files that its own step touches.
+  // A setting can also change through the files that store it, which its step lists in `touches`.
   return (asking.touches?.paths ?? []).some(
     store =>
       results.some(({ path, is }) => isIn(path, store) || (is === null && isIn(store, path))) ||

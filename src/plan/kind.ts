@@ -1,14 +1,14 @@
-/** The page of one kind of step, for `explain` and the reference. */
+/** The help page of a step kind, shown by `explain` and in the reference. */
 export interface KindPage {
-  /** 'web.join', as `Step.kind` says it. */
+  /** The value of `Step.kind`, such as 'web.join'. */
   readonly kind: string
   readonly title: string
-  /** When a plan has such a step. */
+  /** Describes when a plan contains such a step. */
   readonly when: string
-  /** What it does, in its order, and why in this one. */
+  /** Describes what the step does, in which order, and why. */
   readonly does: string
-  /** What it costs those who are served meanwhile, and what leads back. */
+  /** Describes the impact on users and how to undo the step. */
   readonly care: string
-  /** Where the vendor or its users say so: public addresses, or a title where there is none. */
+  /** References for the page: public URLs, or titles of documents that have none. */
   readonly sources?: readonly string[]
 }

@@ -6,7 +6,7 @@ import { project, projectInto } from './project.ts'
 import { tally } from './quorum.ts'
 import type { Plan, Quorum, Step, StepId } from './step.ts'
 
-/** The code whose acceptance says: a group may be without its majority meanwhile. */
+/** Accepting this finding code allows a step to take a quorum below its majority. */
 export const BREAKS = 'RB0868'
 
 export const majorityPages: readonly RulePage[] = [
@@ -20,7 +20,7 @@ export const majorityPages: readonly RulePage[] = [
   },
 ]
 
-/** A group that would lose its majority, and how it would stand then. */
+/** A quorum that would lose its majority, with its member counts at that moment. */
 export interface Broken {
   readonly quorum: Quorum
   readonly up: number
@@ -28,19 +28,19 @@ export interface Broken {
 }
 
 /**
- * The groups that would lose their majority, or be worse off without one, while this step runs beside others. A group nobody belongs to yet
- * has nothing to lose. A group of one or two that is whole can never spare a member: there one may go at a time, and the preview says so.
- * @param others what holds while the other steps run
+ * Returns the quorums that would lose their majority, or fall further below it, while the step runs. Empty quorums are skipped.
+ * A healthy quorum of one or two members may lose one member, since it could never be changed otherwise.
+ * @param others the `during` checks of the steps that run at the same time
  */
 export function broken(
   step: Pick<Step, 'during'>,
   others: Step['during'],
   quorums: readonly Quorum[],
-  believed: Facts,
+  expected: Facts,
 ): readonly Broken[] {
   if (step.during.length === 0) return []
-  const guessed = new Set([...others, ...step.during].map(factKey).filter(key => !believed.has(key)))
-  const before = project(believed, others)
+  const guessed = new Set([...others, ...step.during].map(factKey).filter(key => !expected.has(key)))
+  const before = project(expected, others)
   const together = project(before, step.during)
   return quorums.flatMap((quorum): readonly Broken[] => {
     const now = tally(quorum, before, guessed)
@@ -51,12 +51,12 @@ export function broken(
   })
 }
 
-/** Steps of a plan that would cost a group its majority at their time even if they ran alone, each with the groups. Pure. */
+/** Returns the steps that would cost a quorum its majority even if they ran alone. Pure. */
 export function breaking(
   plan: Plan,
   facts: Facts,
 ): readonly { readonly step: StepId; readonly groups: readonly Broken[] }[] {
-  const outlooks = new Map(preview(plan, facts).map(one => [one.step, one.will]))
+  const outlooks = new Map(preview(plan, facts).map(forecast => [forecast.step, forecast.will]))
   const expected = new Map(facts)
   return plan.steps.flatMap(step => {
     if (

@@ -3,21 +3,21 @@ import { isObject } from './check.ts'
 import type { Facts } from './fact.ts'
 import type { HostName, Json } from './step.ts'
 
-/** One answer that is not what it was. */
+/** A difference in one fact between two readings. */
 export interface Moved {
   readonly host: HostName
-  /** The question with its args: `web.node {"port":80}`. */
+  /** The fact's name and arguments, such as `web.node {"port":80}`. */
   readonly question: string
-  /** Dotted path of the part that differs; '' for the whole answer. */
+  /** Dotted path of the member that differs, or '' for the whole answer. */
   readonly at: string
-  /** As canonical JSON; 'nothing' for null, 'could not be told' for what has no answer. */
+  /** The old value as canonical JSON, 'nothing' for null, or 'could not be told' if unknown. */
   readonly was: string
   readonly is: string
 }
 
 const MOST_SHOWN = 120
 
-/** What is different between two looks at the same hosts, by host and question, each down to the member that differs. */
+/** Returns the differences between two sets of facts, one per changed member, sorted by host. */
 export function moved(before: Facts, after: Facts): readonly Moved[] {
   const keys = [...new Set([...before.keys(), ...after.keys()])].sort()
   return keys
@@ -28,14 +28,13 @@ export function moved(before: Facts, after: Facts): readonly Moved[] {
     .sort((a, b) => (a.host === b.host ? 0 : a.host < b.host ? -1 : 1))
 }
 
-/** `web.node@web-1 up was true, is false`. */
+/** Formats a change as in `web.node@web-1 up was true, is false`. */
 export function movedLine({ host, question, at, was, is }: Moved): string {
   const [fact = '', ...args] = question.split(' ')
   const place = [`${fact}@${host}`, ...args, ...(at === '' ? [] : [at])].join(' ')
   return `${place} was ${was}, is ${is}`
 }
 
-/** The host and the question of a `factKey`. */
 export function splitKey(key: string): { readonly host: HostName; readonly question: string } {
   const [, fact = '', host = '', args = ''] = /^([^@]*)@([^ ]*)(?: ([^]*))?$/.exec(key) ?? []
   return { host, question: args === '' ? fact : `${fact} ${args}` }

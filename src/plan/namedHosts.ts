@@ -1,12 +1,12 @@
 import type { HostName, Plan } from './step.ts'
 
-/** The hosts that steps and groups of a plan have to do with. Others of its hosts are only the way to them, or have no part in it. */
+/** Returns the hosts that a plan's steps or quorums refer to. Pure jump hosts and unused hosts are left out. */
 export function namedHosts({
   hosts,
   steps,
   quorums,
 }: Pick<Plan, 'hosts' | 'steps' | 'quorums'>): readonly HostName[] {
-  const named = new Set<string>()
+  const involved = new Set<string>()
   const visit = (value: unknown): void => {
     if (typeof value !== 'object' || value === null) return
     if (Array.isArray(value)) {
@@ -14,17 +14,17 @@ export function namedHosts({
       return
     }
     for (const [key, member] of Object.entries(value)) {
-      if ((key === 'host' || key === 'on') && typeof member === 'string') named.add(member)
+      if ((key === 'host' || key === 'on') && typeof member === 'string') involved.add(member)
       else visit(member)
     }
   }
   visit([steps, quorums])
-  return Object.keys(hosts).filter(host => named.has(host))
+  return Object.keys(hosts).filter(host => involved.has(host))
 }
 
-/** The hosts that a run of any version may hold with this plan: all but mere ways to others. */
+/** Returns every host that a run of this plan may have locked, in any version of runbook: all except pure jump hosts. */
 export function lockableOf(plan: Plan): readonly HostName[] {
-  const named = new Set(namedHosts(plan))
-  const ways = new Set(Object.values(plan.hosts).flatMap(({ jump }) => jump ?? []))
-  return Object.keys(plan.hosts).filter(host => named.has(host) || !ways.has(host))
+  const involved = new Set(namedHosts(plan))
+  const jumpHosts = new Set(Object.values(plan.hosts).flatMap(({ jump }) => jump ?? []))
+  return Object.keys(plan.hosts).filter(host => involved.has(host) || !jumpHosts.has(host))
 }

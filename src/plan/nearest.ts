@@ -1,6 +1,6 @@
 import { distance } from 'fastest-levenshtein'
 
-/** The candidate most like `word`, when it is like enough to be meant; case does not count. */
+/** Returns the candidate that `word` is most likely a typo of, ignoring case, or undefined if none is close. */
 export function nearest(word: string, candidates: readonly string[]): string | undefined {
   const lower = word.toLowerCase()
   const allowed = Math.max(1, Math.floor(word.length / 3))
@@ -13,17 +13,17 @@ export function nearest(word: string, candidates: readonly string[]): string | u
   return best?.candidate
 }
 
-/** Letters in another order are one slip of the fingers, however many a plain edit distance would count. */
+/** Returns the edit distance, except that any reordering of the same letters counts as one typo. */
 function apartBy(a: string, b: string): number {
-  const letters = (word: string) => Array.from(word).sort().join('')
-  return a !== b && a.length === b.length && letters(a) === letters(b) ? 1 : distance(a, b)
+  const sortLetters = (word: string) => Array.from(word).sort().join('')
+  return a !== b && a.length === b.length && sortLetters(a) === sortLetters(b) ? 1 : distance(a, b)
 }
 
-/** 'did you mean …' with the nearest, else all that there is, capped. */
-export function suggestion(word: string, candidates: readonly string[], what: string): string {
-  const near = nearest(word, candidates)
-  if (near !== undefined) return `did you mean '${near}'?`
-  if (candidates.length === 0) return `there is no ${what}`
+/** Returns "did you mean …" with the closest candidate, or else a list of up to 12 candidates. */
+export function suggestion(word: string, candidates: readonly string[], label: string): string {
+  const closest = nearest(word, candidates)
+  if (closest !== undefined) return `did you mean '${closest}'?`
+  if (candidates.length === 0) return `there is no ${label}`
   const shown = candidates.slice(0, 12).join(', ')
-  return `${what}: ${shown}${candidates.length > 12 ? `, and ${candidates.length - 12} more` : ''}`
+  return `${label}: ${shown}${candidates.length > 12 ? `, and ${candidates.length - 12} more` : ''}`
 }

@@ -1,45 +1,45 @@
 import type { Outlook } from './preview.ts'
 import type { Follower, HostName, Plan, Step, StepId } from './step.ts'
 
-/** Whether a step stands in the playbook, or belongs to one that does: no product brings it. */
+/** True for a step from the playbook's `steps:` and its helper steps, such as drains and barriers. */
 export function isOfPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
   return /^steps?\./.test(kind)
 }
 
-/** The playbook's own steps without those of products. What came after something still does. */
+/** Removes the products' steps, and keeps the order of the remaining steps by passing dependencies through. */
 export function ownAlone(steps: readonly Step[]): readonly Step[] {
-  const passed = new Map<StepId, readonly StepId[]>()
-  const own: Step[] = []
+  const bypassed = new Map<StepId, readonly StepId[]>()
+  const kept: Step[] = []
   for (const step of steps) {
-    const needs = [...new Set(step.needs.flatMap(need => passed.get(need) ?? [need]))]
-    if (isOfPlaybook(step)) own.push({ ...step, needs })
-    else passed.set(step.id, needs)
+    const needs = [...new Set(step.needs.flatMap(need => bypassed.get(need) ?? [need]))]
+    if (isOfPlaybook(step)) kept.push({ ...step, needs })
+    else bypassed.set(step.id, needs)
   }
-  return own
+  return kept
 }
 
-/** The hosts that a plan goes on without although they were wanted: of those that nobody chose nothing is said. */
+/** Returns the hosts that the plan skips although they were wanted. Hosts that `--only` did not select are not included. */
 export function missing({ without, only }: Pick<Plan, 'without' | 'only'>): readonly HostName[] {
   const hosts = without?.hosts ?? []
   return only === undefined ? hosts : hosts.filter(host => only.hosts.includes(host))
 }
 
-/** Of the steps that were not chosen those that are owed when the plan has run; `may`: only if a step that may run changes something. */
+/** Returns the unselected `onChange` steps that will be pending after the plan has run: certainly (`sure`) or possibly (`may`). */
 export function owedAfterwards(
   { only, steps }: Pick<Plan, 'only' | 'steps'>,
   outlooks: readonly Outlook[],
 ): { readonly sure: readonly Follower[]; readonly may: readonly Follower[] } {
   const will = new Map(outlooks.map(outlook => [outlook.step, outlook.will]))
-  const left = (how: Outlook['will']): ReadonlySet<string> =>
+  const notesLeftBy = (forecast: Outlook['will']): ReadonlySet<string> =>
     new Set(
       steps
-        .filter(({ id }) => will.get(id) === how)
+        .filter(({ id }) => will.get(id) === forecast)
         .flatMap(({ leaves = [] }) => leaves.map(({ args }) => stepOf(args))),
     )
-  const [run, depend] = [left('run'), left('depend')]
+  const [run, depend] = [notesLeftBy('run'), notesLeftBy('depend')]
   const isSure = ({ owed, since }: Follower): boolean => since !== undefined || run.has(owed)
-  const all = only?.follow ?? []
-  return { sure: all.filter(isSure), may: all.filter(one => !isSure(one) && depend.has(one.owed)) }
+  const followers = only?.follow ?? []
+  return { sure: followers.filter(isSure), may: followers.filter(follower => !isSure(follower) && depend.has(follower.owed)) }
 }
 
 function stepOf(args: unknown): string {

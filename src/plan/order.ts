@@ -1,8 +1,8 @@
 import type { HostName, Op, Step, StepId } from './step.ts'
 
 /**
- * Steps in an order that respects `needs`, as near to the given order as that allows.
- * @throws when an id stands twice, a need names no step, or needs go in a circle: each is a mistake in the catalog
+ * Sorts steps topologically by `needs`, staying as close to the given order as possible.
+ * @throws Error on a duplicate id, an unknown dependency or a cycle, each of which is a bug in the catalog
  */
 export function order(steps: readonly Step[]): readonly Step[] {
   const byId = new Map<StepId, Step>()
@@ -12,17 +12,17 @@ export function order(steps: readonly Step[]): readonly Step[] {
   }
   const sorted: Step[] = []
   const done = new Set<StepId>()
-  const open = new Set<StepId>()
+  const visiting = new Set<StepId>()
   const visit = (step: Step): void => {
     if (done.has(step.id)) return
-    if (open.has(step.id)) throw new Error(`needs go in a circle: ${[...open, step.id].join(' → ')}`)
-    open.add(step.id)
+    if (visiting.has(step.id)) throw new Error(`needs go in a circle: ${[...visiting, step.id].join(' → ')}`)
+    visiting.add(step.id)
     for (const need of step.needs) {
       const needed = byId.get(need)
       if (!needed) throw new Error(`${step.id} needs ${need}, which is no step`)
       visit(needed)
     }
-    open.delete(step.id)
+    visiting.delete(step.id)
     done.add(step.id)
     sorted.push(step)
   }
@@ -30,19 +30,18 @@ export function order(steps: readonly Step[]): readonly Step[] {
   return sorted
 }
 
-/** Whether two steps of one host may be at work at the same time. */
-export function areBeside(one: Step, other: Step): boolean {
-  return one.beside?.includes(other.id) === true || other.beside?.includes(one.id) === true
+/** True if two steps on the same host may run at the same time. */
+export function areBeside(step: Step, other: Step): boolean {
+  return step.beside?.includes(other.id) === true || other.beside?.includes(step.id) === true
 }
 
-/** Every host that a step has to do with. */
 export function hostsOf(step: Step): readonly HostName[] {
-  const on = (op: Op): readonly HostName[] =>
+  const remoteHost = (op: Op): readonly HostName[] =>
     'await' in op || 'ask' in op || op.on === undefined ? [] : [op.on]
-  return [step.host, ...step.run.flatMap(on)]
+  return [step.host, ...step.run.flatMap(remoteHost)]
 }
 
-/** What only one step at a time can have: its hosts, and its lane. A barrier takes neither. */
+/** Returns the resources that a step holds exclusively while it runs: its hosts and its lane. A barrier holds none. */
 export function placesOf(step: Step): readonly string[] {
   if (step.barrier) return []
   const hosts = new Set(hostsOf(step))

@@ -1,26 +1,26 @@
 import type { Check, Command, HostName, Op, Step } from './step.ts'
 
 /**
- * Notes on hosts that something is owed: a step that changes something there leaves one for each step that has to follow (`onChange`), before it
- * changes anything. Who follows takes them away. So no kill, failure or other controller loses what is to follow, and the journal is not
- * needed for it. A note is a file `STEP/CAUSE` below /var/lib/runbook/owed (root) or ~/.runbook/owed, and says which run left it.
+ * Notes are marker files that implement `onChange`. Before a step changes anything, it writes a note for each step that must
+ * follow, and the follower deletes its notes when done. A pending restart therefore survives a crash or a change of controller.
+ * A note is the file `STEP/CAUSE` under /var/lib/runbook/owed (root) or ~/.runbook/owed, and contains the id of the run.
  */
 
 /**
- * What follows on one host, as its notes name it: 'dtr-ha/time-service@w1'. That of a reboot ends in '+boot': its notes lie in /run, which is
- * empty after any reboot.
+ * The name of a follower's notes on one host, such as 'dtr-ha/time-service@w1'. A reboot's name ends in '+boot', and its notes
+ * are kept in /run, which every reboot clears.
  */
 export type Owed = string
 
-/** The question whether anything is owed: null, or the run that left the note by the cause's name. */
+/** Name of the fact that lists the pending notes of a step. */
 export const OWED_FACT = 'step.owed'
 
-/** Where the notes are. What runs as root has made that folder, and keeps it. */
+/** Shell code that sets `runbook_owed` to the notes folder: under /var/lib/runbook if the user owns that, else under the home folder. */
 export const OWED_PLACE =
   'runbook_owed=$HOME/.runbook/owed; [ ! -O /var/lib/runbook ] || runbook_owed=/var/lib/runbook/owed'
 export const BOOT_PLACE = '/run/runbook/owed'
 
-/** The first note stays: it is owed since then. */
+/** Writes notes. An existing note is kept, so that it names the run since which the step has been pending. */
 const NOTE = `${OWED_PLACE}
 run=$1 cause=$2
 shift 2
@@ -42,17 +42,15 @@ shift
 rm -rf -- "$runbook_owed"`
 export const ONCE_NAME = 'runbook-owed-once'
 
-/** Nothing is owed to it on this host. */
 export function nothingOwed(host: HostName, step: Owed): Check {
   return { fact: OWED_FACT, host, args: { step }, is: null }
 }
 
-/** Something is owed to it on this host. */
 export function somethingOwed(host: HostName, step: Owed): Check {
   return { ...nothingOwed(host, step), is: {} }
 }
 
-/** Leaves notes that these are owed. @param cause as the notes are to name it */
+/** Returns an operation that marks the steps as pending. `cause` names the step that triggers them. */
 export function note(cause: string, steps: readonly Owed[]): Op {
   return {
     exec: { argv: ['sh', '-c', NOTE, NOTE_NAME, { run: 'id' }, cause, ...steps] },
@@ -60,17 +58,17 @@ export function note(cause: string, steps: readonly Owed[]): Op {
   }
 }
 
-/** Takes the notes away that lie on another host than the one where the step has done its work. */
+/** Returns an operation that deletes a step's notes on the host `on`. */
 export function forget(on: HostName, step: Owed): Op {
   return { exec: { argv: ['sh', '-c', FORGET, FORGET_NAME, step] }, on, timeoutSeconds: 30 }
 }
 
-/** The same command, which takes the notes of its host away when it has ended well. */
+/** Wraps a command so that it deletes the step's notes on its host if it succeeds. */
 export function once(command: Command, step: Owed): Command {
   return { ...command, argv: ['sh', '-c', ONCE, ONCE_NAME, step, ...command.argv] }
 }
 
-/** What a command does besides notes. Undefined: nothing. */
+/** Returns the command without its note handling, or undefined if it only handles notes. */
 export function besidesNotes(command: Command): Command | undefined {
   switch (command.argv[3]) {
     case NOTE_NAME:
@@ -83,7 +81,7 @@ export function besidesNotes(command: Command): Command | undefined {
   }
 }
 
-/** What is owed, in a word for plans. */
+/** Returns the verb that plans show for a pending step: 'restart', 'reload', 'reboot' or 'run'. */
 export function owedWord({ run }: Pick<Step, 'run'>): string {
   const words = run.flatMap(op => ('exec' in op ? op.exec.argv.slice(3, 6) : []))
   return words.includes('restart')

@@ -1,26 +1,25 @@
 import type { Step } from './step.ts'
 
-/** How long steps of one kind took in earlier runs, as a share of what the catalog takes for typical (`takes.p50Seconds`). */
+/** The durations of one step kind in earlier runs, as factors of the catalog's estimate (`takes.p50Seconds`). */
 export interface Pace {
   readonly p50: number
   readonly p90: number
-  /** So many steps it was seen of. */
+  /** Number of steps that were measured. */
   readonly steps: number
 }
 
-/** By kind of step. */
+/** Measured durations by step kind. */
 export type Paces = { readonly [kind: string]: Pace }
 
-/** How long one step took, by the same measure. */
+/** The duration of one step, as a factor (`share`) of the catalog's estimate. */
 export interface Sample {
   readonly kind: string
   readonly share: number
 }
 
-/** Fewer say nothing. */
 const LEAST_SAMPLES = 3
 
-/** What the samples come to, for each kind that there are enough of. */
+/** Returns the median and 90th percentile for each step kind that has enough samples. */
 export function pacesOf(samples: readonly Sample[]): Paces {
   const byKind = new Map<string, number[]>()
   for (const { kind, share } of samples) byKind.set(kind, [...(byKind.get(kind) ?? []), share])
@@ -35,16 +34,16 @@ export function pacesOf(samples: readonly Sample[]): Paces {
   )
 }
 
-/** The nearest rank: a value that was seen, never one between two. Two decimals. */
-function rank(sorted: readonly number[], share: number): number {
-  const at = Math.max(0, Math.ceil(share * sorted.length) - 1)
-  return Math.round((sorted[at] ?? 0) * 100) / 100
+/** Returns the nearest-rank percentile, rounded to two decimals. */
+function rank(sorted: readonly number[], fraction: number): number {
+  const index = Math.max(0, Math.ceil(fraction * sorted.length) - 1)
+  return Math.round((sorted[index] ?? 0) * 100) / 100
 }
 
-/** Seconds that a step takes: as its kind took earlier, where that is known, else as the catalog has it. */
+/** Estimates a step's duration from earlier runs of its kind, and falls back to the catalog's estimate. */
 export function takesOf({ kind, takes }: Pick<Step, 'kind' | 'takes'>, paces: Paces = {}): Step['takes'] {
   const pace = Object.hasOwn(paces, kind) ? paces[kind] : undefined
   if (pace === undefined) return takes
-  const seconds = (share: number): number => Math.round(takes.p50Seconds * share * 10) / 10
+  const seconds = (factor: number): number => Math.round(takes.p50Seconds * factor * 10) / 10
   return { p50Seconds: seconds(pace.p50), p90Seconds: seconds(Math.max(pace.p50, pace.p90)) }
 }

@@ -1,15 +1,15 @@
 /**
- * Questions about what lies at one path, as command lines. A host that is asked many of them can answer with far fewer processes, so it
- * has to know them when it meets them. The answers are the same either way.
- * - there: says `there`.
- * - path: kind, mode, owner and group.
- * - file: the same, and the digest of a file's text.
- * Nothing at the path: the code is not 0, and the errors say `No such file or directory`.
+ * The standard probes of a path. Their command lines are fixed, so that a host can recognize many of them and answer them in
+ * one batch.
+ * - there: prints `there`.
+ * - path: prints type, mode, owner and group.
+ * - file: like `path`, plus the sha256 of a regular file.
+ * If the path does not exist, the probe fails with `No such file or directory`.
  */
 export type PathQuestion = 'there' | 'path' | 'file'
 
 const SEEN = '%F|%a|%U|%G'
-/** From this size on, in bytes, a digest is openssl's where it is there: it uses what processors have for it, and takes a quarter of the time. */
+/** Files of at least this size are hashed with openssl if available, which is four times as fast as sha256sum. */
 const LARGE_BYTES = 10_000_000
 const FILE = [
   `seen=$(stat -c "${SEEN}|%s" -- "$1") || exit; printf '%s\\n' "\${seen%|*}"; [ -f "$1" ] || exit 0`,
@@ -22,19 +22,19 @@ const WORDS: { readonly [asks in PathQuestion]: readonly string[] } = {
   file: ['sh', '-c', FILE, 'runbook-step-file'],
 }
 
-/** The command line of a question. @param path absolute */
+/** Returns the command line that probes an absolute path. */
 export function pathLook(asks: PathQuestion, path: string): readonly string[] {
   return [...WORDS[asks], path]
 }
 
-/** What a command line asks about a path; undefined when it is none of these. */
+/** Recognizes a command line from `buildPathProbe`. Returns undefined for any other command. */
 export function pathLookOf(
   argv: readonly string[],
 ): { readonly asks: PathQuestion; readonly path: string } | undefined {
   const path = argv[4]
   if (argv.length !== 5 || path === undefined) return undefined
-  const asks = (['there', 'path', 'file'] as const).find(one =>
-    WORDS[one].every((word, i) => argv[i] === word),
+  const asks = (['there', 'path', 'file'] as const).find(question =>
+    WORDS[question].every((word, i) => argv[i] === word),
   )
   return asks && { asks, path }
 }

@@ -7,9 +7,9 @@ export interface Paths {
   readonly writes: readonly string[]
 }
 
-/** What takes any words and touches nothing but where its output goes. */
+/** Programs that access no files, whatever their arguments. */
 const silent = new Set(['true', 'false', ':', 'echo', 'printf', 'sleep', 'exit'])
-/** All operands are files that are read; after that many that are none. */
+/** Programs that read their operands, with the number of leading operands that are not files. */
 const readers: { readonly [program: string]: number } = {
   cat: 0,
   cmp: 0,
@@ -23,7 +23,7 @@ const readers: { readonly [program: string]: number } = {
   tail: 0,
   wc: 0,
 }
-/** All operands are files that are written; after that many that are none. */
+/** Programs that write their operands, with the number of leading operands that are not files. */
 const writers: { readonly [program: string]: number } = {
   chmod: 1,
   chown: 1,
@@ -38,21 +38,21 @@ const writers: { readonly [program: string]: number } = {
 /** Folders in which any program may change any file. */
 export const VOLATILE_FOLDERS = ['/run', '/tmp', '/var/tmp', '/proc', '/dev']
 
-/** Links that every distribution has. */
+/** Symlinks that every distribution has, such as /var/run and /bin. */
 const links = [
   [/^\/var\/run(?=\/|$)/, '/run'],
   [/^\/(?=(?:bin|sbin|lib)(?:\/|$))/, '/usr/'],
 ] as const
 
-/** A path without the slash at its end, and by the name behind the usual links. */
+/** Removes trailing slashes and resolves the standard symlinks. */
 export function plainPath(path: string): string {
   const trimmed = path.length > 1 ? path.replace(/\/+$/, '') : path
-  return links.reduce((now, [link, target]) => now.replace(link, target), trimmed)
+  return links.reduce((current, [link, target]) => current.replace(link, target), trimmed)
 }
 
-/** Whether `path` is `folder` or lies in it. */
+/** True if `path` is `folder` or lies inside it. */
 export function isIn(path: string, folder: string): boolean {
-  // Asked for each path of a step and each step before it, so it makes no texts.
+  // This function is on a hot path, so it avoids building strings.
   return (
     path.startsWith(folder) &&
     (folder === '/' || path.length === folder.length || path[folder.length] === '/')
@@ -60,15 +60,15 @@ export function isIn(path: string, folder: string): boolean {
 }
 
 /**
- * All that a command touches, where its words say it: a few well-known programs on absolute paths, also several in a line for sh.
- * Undefined: it may do more than that.
+ * Returns the files that a command reads and writes, if it only runs well-known programs on absolute paths. Returns undefined
+ * if the command may do anything else.
  */
 export function plainPaths(argv: readonly Value[]): Paths | undefined {
   if (!known.has(argv)) known.set(argv, readPaths(argv))
   return known.get(argv)
 }
 
-/** Each command is looked at beside each that comes before it. */
+/** Cached, because each command is compared with every earlier command. */
 const known = new WeakMap<readonly Value[], Paths | undefined>()
 
 function readPaths(wrapped: readonly Value[]): Paths | undefined {
@@ -78,22 +78,22 @@ function readPaths(wrapped: readonly Value[]): Paths | undefined {
   const isShell = program === 'sh' && flag === '-c' && line !== undefined && more.length === 0
   const commands = isShell ? commandsOf(line) : [{ words: argv, into: [], from: [] }]
   const found = commands?.map(({ words, into, from }) => {
-    const own = pathsOf(words)
-    return own && { reads: [...own.reads, ...from], writes: [...own.writes, ...into] }
+    const operands = pathsOf(words)
+    return operands && { reads: [...operands.reads, ...from], writes: [...operands.writes, ...into] }
   })
-  if (found === undefined || !found.every(one => one !== undefined)) return undefined
+  if (found === undefined || !found.every(paths => paths !== undefined)) return undefined
   const isFile = (path: string): boolean => path !== '/dev/null'
-  const reads = found.flatMap(one => one.reads).filter(isFile)
-  const writes = found.flatMap(one => one.writes).filter(isFile)
-  // Whoever writes to the kernel's own files changes the machine.
+  const reads = found.flatMap(paths => paths.reads).filter(isFile)
+  const writes = found.flatMap(paths => paths.writes).filter(isFile)
+  // Give up on relative paths, and on writes to /proc, /sys or /dev, which change more than a file.
   if (![...reads, ...writes].every(path => path.startsWith('/'))) return undefined
   if (writes.some(path => /^\/(?:proc|sys|dev)\//.test(path) || /\/\.\.?(?:\/|$)/.test(path)))
     return undefined
   return { reads: reads.map(plainPath), writes: writes.map(plainPath) }
 }
 
-function pathsOf(all: readonly string[]): Paths | undefined {
-  const [program = '', ...words] = all[0] === '!' ? all.slice(1) : all
+function pathsOf(argv: readonly string[]): Paths | undefined {
+  const [program = '', ...words] = argv[0] === '!' ? argv.slice(1) : argv
   if (silent.has(program)) return { reads: [], writes: [] }
   if (program === 'test' || program === '[') {
     const paths = words.filter(word => word.startsWith('/'))
@@ -101,7 +101,7 @@ function pathsOf(all: readonly string[]): Paths | undefined {
     return isPlain ? { reads: paths, writes: [] } : undefined
   }
   const operands = words.filter(word => !/^-[A-Za-z]+$/.test(word))
-  // An option that takes a word, as in `mkdir -m 0755`, leaves an operand that is no path: then nothing is said.
+  // An option's value, as in `mkdir -m 0755`, is taken for a relative path, which makes the caller give up.
   const files = operands.slice(readers[program] ?? writers[program] ?? 0)
   if (Object.hasOwn(readers, program)) return { reads: files, writes: [] }
   if (Object.hasOwn(writers, program)) return { reads: [], writes: files }
@@ -114,7 +114,7 @@ interface Simple {
   readonly from: string[]
 }
 
-/** A line for sh as its commands. Undefined where it has anything but words, quotes without variables, plain redirections and && || ; | */
+/** Parses a shell line into commands. Returns undefined if it uses more than plain words, quotes, redirections and `&& || ; |`. */
 function commandsOf(line: string): readonly Simple[] | undefined {
   const token =
     /[ \t]*(?:(&&|\|\||[;|\n])|(2>&1)|([12]?>>?|<)|(\[(?=\s)|\](?=\s|[;&|]|$)|(?:'[^']*'|"[^"$`\\]*"|[^\s'"$`\\*?[\]{}()<>|&;~#])+))[ \t]*/y
@@ -133,24 +133,24 @@ function commandsOf(line: string): readonly Simple[] | undefined {
   return commands.filter(({ words, into: files }) => words.length + files.length > 0)
 }
 
-/** Whether a command's text has this path or a folder above it; one with a pattern counts up to there. */
+/** True if a command's text mentions the path or a parent folder. A glob counts up to its first wildcard. */
 export function namesPath(text: string, path: string, isWanted: boolean): boolean {
-  const named = [...text.matchAll(/(?<![\w:/.$}~-])\/[^\s"'`\\;|&<>()=,:]*/g)].map(([word]) => word)
-  return named.some(word => {
-    const start = /[*?[{$]/.exec(word)
-    if (start !== null) return path.startsWith(word.slice(0, start.index))
-    const one = plainPath(word)
-    // What is to be absent is there as soon as anything lies in it.
-    return isIn(path, one) || (!isWanted && isIn(one, path))
+  const candidates = [...text.matchAll(/(?<![\w:/.$}~-])\/[^\s"'`\\;|&<>()=,:]*/g)].map(([word]) => word)
+  return candidates.some(word => {
+    const wildcard = /[*?[{$]/.exec(word)
+    if (wildcard !== null) return path.startsWith(word.slice(0, wildcard.index))
+    const mentioned = plainPath(word)
+    // A folder that should be absent is also recreated by writing a path inside it.
+    return isIn(path, mentioned) || (!isWanted && isIn(mentioned, path))
   })
 }
 
 const PROGRAM = /^(?:(?:\/usr)?\/s?bin\/)?([A-Za-z0-9_.:+[\]-]+)$/
 const INTERPRETER = /^(?:\.|source|eval|sh|bash|dash|python[\d.]*|perl|ruby|node|make)$/
-/** What stands between two commands of a line for sh. */
+/** Matches the operators and keywords that separate the commands of a shell line. */
 const BETWEEN = /&&|\|\||[;|&\n(){}`!]|\b(?:if|then|elif|else|while|until|do|exec|sudo|env|nohup)\s/
 
-/** Whether a command starts a program by a path of its own, a script, or a text made on the way: its words say nothing of what that does. */
+/** True if a command runs a script, a custom program or generated code, so that its effects cannot be read from its text. */
 export function runsForeign(argv: readonly Value[]): boolean {
   const [program = '', flag, line = ''] = unwrapped(argv).map(word => (typeof word === 'string' ? word : '$'))
   if (!/^(?:ba|da)?sh$/.test(program) || flag !== '-c') return isForeign(program)

@@ -7,28 +7,28 @@ import { project, projectInto } from './project.ts'
 import { type Margin, margins } from './quorum.ts'
 import type { Check, HostName, Json, Plan, Step, StepId } from './step.ts'
 
-/** What a step will do, as far as can be told before anything runs. */
+/** The prediction of what a step will do. */
 export interface Outlook {
   readonly step: StepId
-  /** 'depend': some of its goal could not be seen and no earlier step decides it, or it may come true `after` others. */
+  /** 'run': the step is needed. 'hold': its goal is already met. 'depend': the outcome is known only at run time. */
   readonly will: 'run' | 'hold' | 'depend'
-  /** Only of 'depend': what is missing now may come true by itself when these steps have run, and then this one is not needed. */
+  /** For 'depend': earlier steps that may meet this step's goal as a side effect. */
   readonly after?: readonly StepId[]
-  /** Only of 'depend': all of its goal holds now, and may not any more when these steps have run. */
+  /** For 'depend': earlier steps that may break this step's goal, which is met now. */
   readonly changedBy?: readonly StepId[]
-  /** It is due because of what these steps change (`Step.leaves`). Of 'depend': only if one of them changes something. */
+  /** Earlier steps whose changes trigger this step (`Step.leaves`). */
   readonly because?: readonly StepId[]
-  /** Something that it uses is known only when these have run. */
+  /** Steps that must run before a value that this step uses is known. */
   readonly knownAfter?: readonly StepId[]
-  /** Every quorum while the step runs. */
+  /** The margin of each quorum while the step runs. */
   readonly lowest: { readonly [quorum: string]: Margin }
-  /** Every quorum after the step. */
+  /** The margin of each quorum after the step. */
   readonly margins: { readonly [quorum: string]: Margin }
 }
 
 /**
- * The dry-run: folds the goals over the facts. Pure; needs no host; right on a bare estate too.
- * What could not be seen stays unknown except where an earlier step decides it.
+ * Predicts each step of a plan by applying the goals to the facts in order. Pure. An unknown fact stays unknown until an
+ * earlier step determines it.
  */
 export function preview(plan: Plan, facts: Facts): readonly Outlook[] {
   const expected = new Map(facts)
@@ -36,31 +36,31 @@ export function preview(plan: Plan, facts: Facts): readonly Outlook[] {
   const guess = (checks: readonly Check[]): void => {
     for (const key of checks.map(factKey)) if (!facts.has(key)) guessed.add(key)
   }
-  const moving: Step[] = []
-  const movingIds = new Set<StepId>()
+  const activeSteps: Step[] = []
+  const activeIds = new Set<StepId>()
   const influences = new Influences()
-  const leavings = new Leavings()
+  const pendingNotes = new Leavings()
   return plan.steps.map(step => {
-    const knownAfter = (step.knownAfter ?? []).filter(id => movingIds.has(id))
+    const knownAfter = (step.knownAfter ?? []).filter(id => activeIds.has(id))
     if (knownAfter.length > 0) forgetLate(step, expected)
     const changedBy = influences.on(step, expected)
-    const because = leavings.against(step, expected)
+    const because = pendingNotes.against(step, expected)
     const { will: needed, decided } = lesser(
       outlook(step, expected, guessed),
       spared(step, expected, guessed, influences),
     )
-    const after = needed === 'run' ? causes(step, decided, moving) : []
+    const after = needed === 'run' ? causes(step, decided, activeSteps) : []
     const isUnsure = after.length > 0 || (needed === 'run' && step.given !== undefined && !step.onlyFor)
     const will = isUnsure || (needed === 'hold' && changedBy.length > 0) ? 'depend' : needed
     influences.add(step, will !== 'hold')
     if (will !== 'hold') {
-      moving.push(step)
-      movingIds.add(step.id)
+      activeSteps.push(step)
+      activeIds.add(step.id)
     }
     if (will !== 'hold') guess([...step.during, ...step.goal])
     const lowest = margins(plan.quorums, will === 'hold' ? expected : project(expected, step.during), guessed)
     if (will !== 'hold') projectInto(expected, step.goal)
-    leavings.add(step, will, expected)
+    pendingNotes.add(step, will, expected)
     return {
       step: step.id,
       will,
@@ -74,10 +74,10 @@ export function preview(plan: Plan, facts: Facts): readonly Outlook[] {
   })
 }
 
-/** What was said of a value that will be another one says nothing. Where there is nothing at all to bring about, the value does not matter. */
+/** Discards answers to checks that use a late value, since that value will change. An answer of "does not exist" stays valid. */
 function forgetLate({ goal, onlyFor = [] }: Step, expected: Map<string, Json>): void {
-  const open = [...onlyFor, ...goal.filter(check => expected.get(factKey(check)) !== null)]
-  for (const check of open) if (hasLate(check.args)) expected.delete(factKey(check))
+  const affected = [...onlyFor, ...goal.filter(check => expected.get(factKey(check)) !== null)]
+  for (const check of affected) if (hasLate(check.args)) expected.delete(factKey(check))
 }
 
 function hasLate(value: Json | undefined): boolean {
@@ -85,58 +85,58 @@ function hasLate(value: Json | undefined): boolean {
   return 'pick' in value || Object.values(value).some(hasLate)
 }
 
-/** What the steps that run do to the answers of later own steps, whose questions may be about anything. */
+/** Tracks how the steps that will run affect the checks of later playbook steps. */
 class Influences {
   readonly #effects = new Map<HostName, Effects[]>()
-  /** By question: how many effects its host had seen when a step last brought its answer about. */
+  /** For each fact key, the number of effects on its host when a step last ensured that fact. */
   readonly #settled = new Map<string, number>()
 
-  /** Corrects what is expected of the step's questions, and names the steps that may change an answer that holds. */
+  /** Applies earlier effects to the expected answers of a step's goal, and returns the steps that may change those answers. */
   on(step: Step, expected: Map<string, Json>): readonly StepId[] {
     if (!isOwn(step)) return []
-    const by = new Set<StepId>()
+    const changedBy = new Set<StepId>()
     for (const check of step.goal) {
       const key = factKey(check)
       const effects = this.#effects.get(check.host) ?? []
-      let may: StepId[] = []
-      for (const one of effects.slice(this.#settled.get(key) ?? 0)) {
-        const does = influence(one, check, step)
-        if (does === 'may') may.push(one.step.id)
-        if (does !== 'makes' && does !== 'breaks') continue
-        may = []
-        if (does === 'makes') projectInto(expected, [check])
+      let possibleCauses: StepId[] = []
+      for (const effect of effects.slice(this.#settled.get(key) ?? 0)) {
+        const verdict = influence(effect, check, step)
+        if (verdict === 'may') possibleCauses.push(effect.step.id)
+        if (verdict !== 'makes' && verdict !== 'breaks') continue
+        possibleCauses = []
+        if (verdict === 'makes') projectInto(expected, [check])
         else if (holds(check, expected)) expected.set(key, check.is === null ? {} : null)
       }
-      for (const id of may) by.add(id)
+      for (const id of possibleCauses) changedBy.add(id)
     }
-    return [...by]
+    return [...changedBy]
   }
 
-  add(step: Step, moves: boolean): void {
-    for (const [host, effects] of moves ? effectsOf(step) : []) {
+  add(step: Step, isActive: boolean): void {
+    for (const [host, effects] of isActive ? effectsOf(step) : []) {
       const before = this.#effects.get(host)
       if (before) before.push(effects)
       else this.#effects.set(host, [effects])
     }
-    // Its goal is checked when it is done, also where it did nothing.
+    // A step's goal is verified when it finishes, even if the step had nothing to do.
     for (const check of step.goal)
       this.#settled.set(factKey(check), this.#effects.get(check.host)?.length ?? 0)
   }
 }
 
-/** What steps leave for later ones to settle. */
+/** Tracks the `onChange` notes that steps leave for later steps. */
 class Leavings {
-  /** By question. */
+  /** The steps that leave a note, by fact key. */
   readonly #by = new Map<string, StepId[]>()
 
-  /** The steps that leave what is missing of this one's goal, or may. */
+  /** Returns the steps whose notes may make this step's goal unmet. */
   against({ goal }: Step, expected: Facts): readonly StepId[] {
     if (this.#by.size === 0) return []
     const missing = goal.filter(check => !holds(check, expected))
     return [...new Set(missing.flatMap(check => this.#by.get(factKey(check)) ?? []))]
   }
 
-  /** What a step leaves is so if it runs. If it may run, nobody knows, unless it was so before. */
+  /** Records a step's notes: as present if the step will run, and as unknown if it only may run. */
   add({ id, leaves = [] }: Step, will: Outlook['will'], expected: Map<string, Json>): void {
     if (will === 'hold') return
     for (const check of leaves) {
@@ -148,24 +148,23 @@ class Leavings {
   }
 }
 
-/** The earlier steps that may make what is missing of this one's goal come true on their way, by its own word (`mayFollow`). */
-function causes({ mayFollow }: Step, missing: readonly Check[], moving: readonly Step[]): readonly StepId[] {
+/** Returns the earlier steps that may meet this step's unmet checks as a side effect, according to `mayFollow`. */
+function causes({ mayFollow }: Step, unmet: readonly Check[], activeSteps: readonly Step[]): readonly StepId[] {
   if (mayFollow === undefined) return []
-  const may = new Set(mayFollow.checks.map(words))
-  if (!missing.every(check => may.has(words(check)))) return []
-  return moving.filter(one => places(one).some(host => mayFollow.hosts.includes(host))).map(one => one.id)
+  const followingChecks = new Set(mayFollow.checks.map(words))
+  if (!unmet.every(check => followingChecks.has(words(check)))) return []
+  return activeSteps.filter(step => places(step).some(host => mayFollow.hosts.includes(host))).map(step => step.id)
 }
 
 function words(check: Check): string {
   return `${factKey(check)} ${canonical(check.is)}`
 }
 
-/** Where a step does something, or brings something about. */
 function places({ host, run, goal }: Step): readonly HostName[] {
   return [host, ...run.flatMap(op => ('on' in op ? [op.on ?? host] : [])), ...goal.map(check => check.host)]
 }
 
-/** Whether one of the things is missing that a step is for. */
+/** Predicts whether a step is needed according to its `onlyFor` checks. */
 function spared(
   step: Step,
   expected: Map<string, Json>,
@@ -173,20 +172,20 @@ function spared(
   influences: Influences,
 ): Outlook['will'] {
   if (step.onlyFor === undefined) return 'run'
-  // They are goals of the playbook's own steps.
+  // `onlyFor` holds goals of playbook steps, so evaluate it like the goal of a playbook step.
   const wanted = { ...step, kind: 'step.', goal: step.onlyFor }
   const mayChange = influences.on(wanted, expected).length > 0
   const { will } = outlook(wanted, expected, guessed)
   return will === 'hold' && mayChange ? 'depend' : will
 }
 
-/** A step runs for certain only where it is also needed for certain. */
-function lesser(own: ReturnType<typeof outlook>, needed: Outlook['will']): ReturnType<typeof outlook> {
-  if (needed === 'run' || own.will === 'hold') return own
-  return { ...own, will: needed }
+/** A step certainly runs only if both its goal and its `onlyFor` say so. */
+function lesser(goalForecast: ReturnType<typeof outlook>, needed: Outlook['will']): ReturnType<typeof outlook> {
+  if (needed === 'run' || goalForecast.will === 'hold') return goalForecast
+  return { ...goalForecast, will: needed }
 }
 
-/** What is known to be missing of a step's goal; 'depend' where it could not be seen. */
+/** Predicts a step from its goal alone. `decided` lists the checks that are known to fail. */
 function outlook(
   step: Step,
   expected: Facts,

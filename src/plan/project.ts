@@ -2,7 +2,7 @@ import { isObject } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import type { Check, Json } from './step.ts'
 
-/** The facts after the checks have come true. What the checks do not mention stays as it was. */
+/** Returns the facts as they would be once the checks hold. Members that the checks do not mention are kept. */
 export function project(facts: Facts, checks: readonly Check[]): Facts {
   if (checks.length === 0) return facts
   const after = new Map(facts)
@@ -10,7 +10,7 @@ export function project(facts: Facts, checks: readonly Check[]): Facts {
   return after
 }
 
-/** The same on a map of the caller's own: a plan's steps come true one after another, and a copy for each would cost its square. */
+/** Like `assumeChecks`, but modifies the map. Copying the map for every step would take quadratic time. */
 export function projectInto(facts: Map<string, Json>, checks: readonly Check[]): void {
   for (const check of checks) {
     const key = factKey(check)
@@ -18,9 +18,9 @@ export function projectInto(facts: Map<string, Json>, checks: readonly Check[]):
   }
 }
 
-function merge(seen: Json | undefined, wanted: Json): Json {
-  if (!isObject(seen) || !isObject(wanted)) return wanted
-  const merged = new Map(Object.entries(seen))
+function merge(current: Json | undefined, wanted: Json): Json {
+  if (!isObject(current) || !isObject(wanted)) return wanted
+  const merged = new Map(Object.entries(current))
   for (const [key, value] of Object.entries(wanted)) merged.set(key, merge(merged.get(key), value))
   return Object.fromEntries(merged)
 }

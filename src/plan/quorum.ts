@@ -2,22 +2,21 @@ import { contradicts, holds, matches } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import type { Check, Quorum } from './step.ts'
 
-/** How many members a group has, how many are up, and how many of those it can lose before its majority is gone. */
+/** The size of a quorum, the number of members that are up, and how many more it can lose. */
 export interface Margin {
   readonly up: number
   readonly members: number
-  /** Negative: no majority is known to be there; `isLost` says whether it is lost. 0 with 0 members: the group does not exist yet. */
+  /** Number of members that can fail before the majority is lost. Negative if no majority is confirmed, and 0 for an empty quorum. */
   readonly spare: number
-  /** So many of those that do not count as up may be: nobody could tell. Absent: none. */
+  /** Number of members whose state is unknown. They do not count as up. */
   readonly untold?: number
 }
 
 const NONE: ReadonlySet<string> = new Set()
 
 /**
- * Counts a group. A voter whose membership could not be told counts as a member that is down.
- * `guessed` are the keys of facts that nobody has seen and that are only expected in part: what such a fact does not mention
- * could not be told.
+ * Counts the members of a quorum. A voter of unknown membership counts as a member that is down.
+ * @param guessed keys of facts that are only predicted, so that a member they do not mention is unknown
  */
 export function tally(quorum: Quorum, facts: Facts, guessed = NONE): Margin {
   let members = 0
@@ -25,30 +24,28 @@ export function tally(quorum: Quorum, facts: Facts, guessed = NONE): Margin {
   let untold = 0
   for (const voter of quorum.voters) {
     const key = factKey(voter.member)
-    const seen = facts.get(key)
-    const known = seen !== undefined
-    if (guessed.has(key) ? contradicts(voter.member.is, seen) : known && !matches(voter.member.is, seen))
+    const membership = facts.get(key)
+    const isKnown = membership !== undefined
+    if (guessed.has(key) ? contradicts(voter.member.is, membership) : isKnown && !matches(voter.member.is, membership))
       continue
     members += 1
-    if (known && holds(voter.up, facts)) up += 1
-    else if (!known || mayHold(voter.up, facts, guessed)) untold += 1
+    if (isKnown && holds(voter.up, facts)) up += 1
+    else if (!isKnown || mayHold(voter.up, facts, guessed)) untold += 1
   }
   const spare = members === 0 ? 0 : up - (Math.floor(members / 2) + 1)
   return { up, members, spare, ...(untold > 0 && { untold }) }
 }
 
-/** Nobody has seen that it does not hold. */
 function mayHold(check: Check, facts: Facts, guessed: ReadonlySet<string>): boolean {
   const key = factKey(check)
   return !facts.has(key) || (guessed.has(key) && !contradicts(check.is, facts.get(key)))
 }
 
-/** The majority is lost by what was seen, and not only for want of an answer. */
+/** True if the majority is lost even if all members of unknown state are up. */
 export function isLost({ spare, untold = 0 }: Margin): boolean {
   return spare + untold < 0
 }
 
-/** Every group of a plan by name. */
 export function margins(
   quorums: readonly Quorum[],
   facts: Facts,

@@ -1,11 +1,11 @@
-/** The only shell quoting: a word as POSIX sh reads it back. @throws RangeError on NUL, which no argument can carry */
+/** Quotes one argument for POSIX sh. All shell quoting goes through here. @throws RangeError if the argument contains NUL */
 export function quote(word: string): string {
   if (word.includes('\0')) throw new RangeError('a command argument cannot contain a NUL character')
   if (/^[A-Za-z0-9_@%+=:,./-]+$/.test(word)) return word
   return `'${word.replaceAll("'", `'\\''`)}'`
 }
 
-/** Advice as it can be typed: products write FILE for the playbook, whose name they do not know. */
+/** Replaces the placeholder FILE in a suggested command with the playbook's quoted path. */
 export function withFile(advice: string, file: string): string {
   return advice.replace(/\bFILE\b/g, () => quote(file))
 }

@@ -1,7 +1,7 @@
 import { factKey } from './fact.ts'
 import type { Check, FactRef, Plan } from './step.ts'
 
-/** Every question the plan's own checks ask, each once, in a stable order. Late values are not among them. */
+/** Returns the distinct fact queries of a plan's checks, in a stable order. Values read at run time are not included. */
 export function asked(plan: Pick<Plan, 'steps' | 'quorums'>): readonly FactRef[] {
   const checks: Check[] = []
   for (const step of plan.steps) checks.push(...step.goal, ...step.requires, ...(step.onlyFor ?? []))
@@ -9,12 +9,12 @@ export function asked(plan: Pick<Plan, 'steps' | 'quorums'>): readonly FactRef[]
   return unique(checks)
 }
 
-/** The same questions without doubles; `is` is left out. */
+/** Removes duplicate queries and strips the expected values (`is`). */
 export function unique(refs: readonly FactRef[]): readonly FactRef[] {
-  const seen = new Map<string, FactRef>()
+  const byKey = new Map<string, FactRef>()
   for (const { fact, host, args } of refs) {
     const ref: FactRef = args === undefined ? { fact, host } : { fact, host, args }
-    seen.set(factKey(ref), ref)
+    byKey.set(factKey(ref), ref)
   }
-  return [...seen.values()]
+  return [...byKey.values()]
 }

@@ -1,48 +1,47 @@
-/** What became of a plan on pretended hosts: once undisturbed, then once for each call and each kind of fault that was drawn. */
+/** The result of running a plan on simulated hosts: once normally, then once for each injected failure. */
 export interface Rehearsed {
-  /** What the pretended hosts were before: 'bare hosts', or the playbook that had been applied to them. */
+  /** The initial state of the simulated hosts: 'bare hosts', or the playbook that was applied to them. */
   readonly from: string
-  /** Steps that already held there, and so were not rehearsed: 'bare' is never quite nothing. */
+  /** Number of steps that were not rehearsed because their goal was already met. */
   readonly held?: number
-  /** Steps with commands of the playbook's own that nobody can pretend: they were taken to do what the step says. */
+  /** Number of steps with user-written commands that cannot be simulated and were assumed to succeed. */
   readonly taken?: number
-  /** Calls of the undisturbed run, over all hosts. */
+  /** Number of host calls in the run without failures. */
   readonly calls: number
-  /** Every call in every way that it can fail. */
+  /** Number of possible failures: every call, in every way that it can fail. */
   readonly faults: number
-  /** So many of them were injected, each followed by a resume. */
+  /** Number of failures that were injected, each followed by a resume. */
   readonly injected: number
-  /** So many times two failures were injected, the second in the resume after the first. */
+  /** Number of runs with a second failure injected during the resume. */
   readonly pairs?: number
-  /** Which ones were drawn, where they are not all. */
+  /** The random seed, if only a sample of the failures was injected. */
   readonly seed?: number
-  /** Ended in doubt where the step says that a person must look: as it should be. */
+  /** Number of runs that correctly stopped for a person to check a step. */
   readonly inDoubt: number
-  /** Neither whole after a resume nor in doubt on purpose: what happened, a line each. */
+  /** One line for each run that a resume could not complete. */
   readonly stuck: readonly string[]
-  /** Whole, and somewhere else than the undisturbed run. */
+  /** One line for each run that completed in a different state than the run without failures. */
   readonly diverged: readonly string[]
-  /** What was planned and not seen, or run and not planned, and secrets where nobody may see them. */
+  /** One line for each deviation from the plan and each leaked secret. */
   readonly wrong: readonly string[]
 }
 
-/** Whether nothing was found. */
 export function isClean({ stuck, diverged, wrong }: Rehearsed): boolean {
   return stuck.length + diverged.length + wrong.length === 0
 }
 
-/** 'rehearsed on the twin from bare hosts: 400 of 1685 failures injected (seed 1), 0 stuck, 3 left for a person to judge'. */
-export function rehearsedWords(one: Rehearsed): string {
-  const drawn =
-    one.seed === undefined ? `${one.injected} failures` : `${one.injected} of ${one.faults} failures`
+/** Returns a summary such as 'rehearsed on the twin from bare hosts: 400 of 1685 failures injected (seed 1), 0 stuck'. */
+export function rehearsedWords(result: Rehearsed): string {
+  const failureCount =
+    result.seed === undefined ? `${result.injected} failures` : `${result.injected} of ${result.faults} failures`
   return [
-    `rehearsed on the twin from ${one.from}: ${drawn} injected${one.seed === undefined ? '' : ` (seed ${one.seed})`}`,
-    ...(one.pairs === undefined ? [] : [`${one.pairs} pairs as well`]),
-    `${one.stuck.length} stuck`,
-    ...(one.diverged.length === 0 ? [] : [`${one.diverged.length} ended elsewhere`]),
-    ...(one.wrong.length === 0 ? [] : [`${one.wrong.length} not as planned`]),
-    ...(one.held === undefined ? [] : [`${one.held} of the steps held there already`]),
-    ...(one.taken === undefined ? [] : [`${one.taken} with commands of your own taken at their word`]),
-    ...(one.inDoubt === 0 ? [] : [`${one.inDoubt} left for a person to judge`]),
+    `rehearsed on the twin from ${result.from}: ${failureCount} injected${result.seed === undefined ? '' : ` (seed ${result.seed})`}`,
+    ...(result.pairs === undefined ? [] : [`${result.pairs} pairs as well`]),
+    `${result.stuck.length} stuck`,
+    ...(result.diverged.length === 0 ? [] : [`${result.diverged.length} ended elsewhere`]),
+    ...(result.wrong.length === 0 ? [] : [`${result.wrong.length} not as planned`]),
+    ...(result.held === undefined ? [] : [`${result.held} of the steps held there already`]),
+    ...(result.taken === undefined ? [] : [`${result.taken} with commands of your own taken at their word`]),
+    ...(result.inDoubt === 0 ? [] : [`${result.inDoubt} left for a person to judge`]),
   ].join(', ')
 }

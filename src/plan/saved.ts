@@ -6,103 +6,99 @@ import { splitKey } from './moved.ts'
 import type { Rehearsed } from './rehearsed.ts'
 import type { Digest, HostName, Json, Plan } from './step.ts'
 
-/** 'live': the hosts were asked. 'snapshot': what `inspect` saw earlier. 'offline': nothing, taken as bare hosts. */
+/** The source of a plan's facts: the hosts ('live'), a file from `inspect` ('snapshot'), or none, assuming empty hosts ('offline'). */
 export type Level = 'live' | 'snapshot' | 'offline'
 
 /**
- * A plan as a file that can be reviewed, approved and applied. `digest` is of `plan` alone; `plan.from.facts` is of `facts`, so
- * one digest pins both. What a clock has to do with (`seen`) stands outside. Nothing in it is secret.
+ * A plan file that can be reviewed, approved and applied. It contains no secrets. `digest` covers `plan`, which includes the
+ * digest of `facts`, so it pins both. Timestamps are outside the digest.
  */
 export interface SavedPlan {
   readonly format: 'runbook.saved-plan/1'
   readonly tool: string
   readonly digest: Digest
   readonly plan: Plan
-  /** The playbook as it was named. */
+  /** The playbook's path as given on the command line. */
   readonly playbook: string
   readonly level: Level
-  /** What left the playbook is taken out. */
+  /** True if the plan removes what is no longer in the playbook. */
   readonly prune?: true
-  /** On so many hosts own steps may fail before everything stops. */
+  /** Number of hosts on which playbook steps may fail before the run stops. */
   readonly mayFail?: number
-  /** Values in place of the playbook's, as 'NAME=VALUE'. */
+  /** Overrides for the playbook's variables, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
-  /** The steady answers the plan was made from, by `factKey`. */
+  /** The non-volatile facts that the plan is based on, by `factKey`. */
   readonly facts: { readonly [key: string]: Json }
-  /** Digest of each host's answers: which host moved can be told by these alone. */
+  /** The digest of each host's facts, used to tell which host has changed. */
   readonly perHost: { readonly [host: HostName]: Digest }
   readonly findings: readonly { readonly finding: Finding; readonly place?: string }[]
-  /** Where each host stands in the playbook, as `file:line:column`. */
+  /** The position of each host in the playbook, as `file:line:column`. */
   readonly places: { readonly [host: HostName]: string }
   /**
-   * What managed files hold now, by `host:path`; null: there is none. What looks like a secret is hidden, and so are lines that only the owner of
-   * a file may read. Of steps that edit a file the diff, by their ids.
+   * The current content of managed files by `host:path`, or null for a missing file. For steps that edit a file, the diff by step
+   * id. Secrets, and lines that only the file's owner may read, are masked.
    */
   readonly present: { readonly [file: string]: string | null }
-  /** The SSH key that each host showed, 'ssh-ed25519 SHA256:…': whoever shows another one later is not the host that was looked at. */
+  /** The SSH host key of each host, as 'ssh-ed25519 SHA256:…'. A different key at apply time means a different host. */
   readonly hostKeys?: { readonly [host: HostName]: string }
-  /** How long steps took where it was made: for the estimate alone. */
+  /** Step durations from earlier runs, used only for the time estimate. */
   readonly paces?: Paces
-  /** When it was looked at, RFC 3339 in UTC. */
+  /** The time at which the facts were read, as RFC 3339 in UTC. */
   readonly seen?: { readonly at: string }
-  /** Offline: the playbook that the hosts are taken to be as left by. Without it they are taken as bare. */
+  /** For an offline plan: the playbook assumed to be applied already. By default the hosts are assumed to be empty. */
   readonly after?: string
-  /** What became of it on pretended hosts, where somebody asked for that. */
+  /** The result of the rehearsal on simulated hosts, if one was requested. */
   readonly rehearsed?: Rehearsed
 }
 
-/** A file that is not, or is no longer, what `savedPlan` made. */
+/** Thrown for a file that is not a saved plan or has been modified. */
 export class NotSaved extends Error {
   override readonly name = 'NotSaved'
 }
 
-/** Puts a plan and what it was made from together. `facts` are the steady ones: `plan.from.facts` is their digest. */
+/** Bundles a plan with its inputs. `facts` must be the non-volatile facts whose digest is `plan.from.facts`. */
 export function savedPlan(
-  made: Omit<SavedPlan, 'format' | 'digest' | 'facts' | 'perHost'> & { readonly facts: Facts },
+  parts: Omit<SavedPlan, 'format' | 'digest' | 'facts' | 'perHost'> & { readonly facts: Facts },
 ): SavedPlan {
-  const facts = Object.fromEntries(made.facts)
+  const facts = Object.fromEntries(parts.facts)
   return {
-    ...made,
+    ...parts,
     format: 'runbook.saved-plan/1',
-    digest: planDigest(made.plan),
+    digest: planDigest(parts.plan),
     facts,
-    perHost: perHost(made.facts),
+    perHost: perHost(parts.facts),
   }
 }
 
-/** One line of canonical bytes. */
 export function savedBytes(saved: SavedPlan): string {
   return `${canonical(saved)}\n`
 }
 
-/**
- * Reads a saved plan and checks that it is whole: every digest is computed again.
- * @throws NotSaved with what is wrong, for a tampered file also
- */
+/** Parses a saved plan and verifies all its digests. @throws InvalidSavedPlanError */
 export function readSavedPlan(text: string): SavedPlan {
-  let given: unknown
+  let parsed: unknown
   try {
-    given = JSON.parse(text)
+    parsed = JSON.parse(text)
   } catch (error) {
     throw new NotSaved(`it is not JSON: ${(error as Error).message}`)
   }
-  if (!isSavedPlan(given)) throw new NotSaved('it is not a saved plan (format runbook.saved-plan/1)')
-  const isWhole =
-    typeof given.plan === 'object' &&
-    (given.plan.format as string) === 'runbook.plan/1' &&
-    Array.isArray(given.plan.steps) &&
-    typeof given.facts === 'object'
-  if (!isWhole) throw new NotSaved('parts of it are missing')
-  if (digest(given.plan) !== given.digest)
+  if (!isSavedPlan(parsed)) throw new NotSaved('it is not a saved plan (format runbook.saved-plan/1)')
+  const isComplete =
+    typeof parsed.plan === 'object' &&
+    (parsed.plan.format as string) === 'runbook.plan/1' &&
+    Array.isArray(parsed.plan.steps) &&
+    typeof parsed.facts === 'object'
+  if (!isComplete) throw new NotSaved('parts of it are missing')
+  if (digest(parsed.plan) !== parsed.digest)
     throw new NotSaved('its plan was changed after it was made: the digest does not fit')
-  if (digest(given.facts) !== given.plan.from.facts)
+  if (digest(parsed.facts) !== parsed.plan.from.facts)
     throw new NotSaved('what the plan was made from was changed afterwards: the digest does not fit')
-  if (canonical(perHost(new Map(Object.entries(given.facts)))) !== canonical(given.perHost))
+  if (canonical(perHost(new Map(Object.entries(parsed.facts)))) !== canonical(parsed.perHost))
     throw new NotSaved('the digests of its hosts were changed afterwards')
-  return given
+  return parsed
 }
 
-/** Whether a parsed document says that it is a saved plan. It is not checked further. */
+/** True if a document declares the saved-plan format. Nothing else is validated. */
 export function isSavedPlan(document: unknown): document is SavedPlan {
   return (
     typeof document === 'object' &&
@@ -111,17 +107,16 @@ export function isSavedPlan(document: unknown): document is SavedPlan {
   )
 }
 
-/** Digest of each host's answers. */
 export function perHost(facts: Facts): { readonly [host: HostName]: Digest } {
   const hosts = new Map<HostName, Map<string, Json>>()
   for (const [key, value] of facts) {
     const { host } = splitKey(key)
-    const own = hosts.get(host) ?? new Map<string, Json>()
-    hosts.set(host, own.set(key, value))
+    const hostFacts = hosts.get(host) ?? new Map<string, Json>()
+    hosts.set(host, hostFacts.set(key, value))
   }
   return Object.fromEntries(
     [...hosts]
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([host, own]) => [host, digest(Object.fromEntries(own))]),
+      .map(([host, hostFacts]) => [host, digest(Object.fromEntries(hostFacts))]),
   )
 }

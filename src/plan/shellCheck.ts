@@ -1,23 +1,22 @@
 import type { Exit } from './fact.ts'
 
 /**
- * What a host can make of the answer to a question by itself, so that it may go on without us. Patterns as in the shell's `case`
- * (`*`, `?`, `[…]`) over `CODE|OUTPUT|FIRST LINE OF ERRORS`, the output without line ends at its end.
- *
- * It only ever says less than the fact's own parser, which has the last word on every answer: a test holds each to that.
+ * Shell `case` patterns with which a host evaluates a check itself, saving a round trip. They match `CODE|STDOUT|FIRST LINE OF
+ * STDERR`, with trailing newlines removed from the output.
+ * The patterns may be inconclusive but must never disagree with the fact's parser. A test enforces that.
  */
 export interface ShellCheck {
-  /** Matches nothing but answers in which the check holds. */
+  /** Matches only results for which the check holds. */
   readonly holds: string
-  /** Match nothing but answers that tell something, whether or not the check holds. Tried after `holds`. */
+  /** Match only conclusive results. They are tried after `holds`, so a match means that the check fails. */
   readonly known: readonly [string, string]
-  /** A look that takes no time, like that at one path: it is asked without a time limit of its own. */
+  /** The probe returns immediately and runs without a timeout. */
   readonly quick?: true
 }
 
 export type ShellVerdict = 'holds' | 'lacks' | 'unknown'
 
-/** What the host would make of this answer. An end by a time limit tells nothing. */
+/** Returns the verdict that the host would reach for this result. A timeout is inconclusive. */
 export function judgeAnswer(
   { holds, known }: ShellCheck,
   { code, stdout, stderr, timedOut }: Exit,
@@ -28,7 +27,7 @@ export function judgeAnswer(
   return known.some(pattern => fits(pattern, text)) ? 'lacks' : 'unknown'
 }
 
-/** Text that stands for itself in a pattern. Undefined: it has a backslash, which shells do not agree on. */
+/** Escapes text for a shell pattern. Returns undefined for text with NUL or a backslash, which shells treat differently. */
 export function literal(text: string): string | undefined {
   return /[\\\u0000]/.test(text) ? undefined : text.replaceAll(/[*?[]/g, char => `[${char}]`)
 }
@@ -36,21 +35,21 @@ export function literal(text: string): string | undefined {
 const compiled = new Map<string, RegExp>()
 
 function fits(pattern: string, text: string): boolean {
-  let found = compiled.get(pattern)
-  if (found === undefined) {
+  let regex = compiled.get(pattern)
+  if (regex === undefined) {
     const source = pattern.replaceAll(
       /\*|\?|\[(!?)([^\]]+)\]|[^A-Za-z0-9]/g,
-      (piece, not?: string, set?: string) => {
+      (piece, negation?: string, set?: string) => {
         if (piece === '*') return '.*'
         if (piece === '?') return '.'
         return set === undefined
           ? `\\u{${(piece.codePointAt(0) ?? 0).toString(16)}}`
-          : `[${not === '!' ? '^' : ''}${set.replaceAll('[', '\\[')}]`
+          : `[${negation === '!' ? '^' : ''}${set.replaceAll('[', '\\[')}]`
       },
     )
-    found = new RegExp(`^${source}$`, 'su')
+    regex = new RegExp(`^${source}$`, 'su')
     if (compiled.size > 10_000) compiled.clear()
-    compiled.set(pattern, found)
+    compiled.set(pattern, regex)
   }
-  return found.test(text)
+  return regex.test(text)
 }

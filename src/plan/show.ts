@@ -3,7 +3,7 @@ import { quote } from './quote.ts'
 import type { Check, Command, ImageCopy, Op, StoreAddress, Transfer, Value } from './step.ts'
 import { visible, visibleLine } from './visible.ts'
 
-/** A value with its references as references. It may be a whole file, and is not spelt out as `visible` does it. */
+/** Formats a value, showing references instead of resolving them. Does not escape control characters. */
 export function showValue(value: Value): string {
   if (typeof value === 'string') return value
   if ('secret' in value) return `secret://${value.secret}`
@@ -15,19 +15,18 @@ export function showValue(value: Value): string {
   return `"${showValue(value.json)}"`
 }
 
-/** An expression of the playbook that asks a host that was not seen. */
+/** True if the `pick` is an unevaluated playbook expression about a host without facts. */
 function isExpression(pick: string): boolean {
   return /\b(machine|facts)\b/.test(pick)
 }
 
-/** A command as one would type it, with references in place of what is not known or not to be shown. What nobody would see is spelt out. */
+/** Formats a command as a shell line. Secrets and late values appear as references, and invisible characters are escaped. */
 export function showCommand(command: Command): string {
   const env = Object.entries(command.env ?? {}).map(([name, value]) => `${name}=${showWord(value)}`)
   const line = [...env, ...command.argv.map(showWord)].join(' ')
   return command.stdin === undefined ? line : `${line} <<< ${showWord(command.stdin)}`
 }
 
-/** An op on one or more lines. */
 export function showOp(op: Op): string {
   if ('exec' in op) return showCommand(op.exec)
   if ('write' in op) return visibleLine(`write ${op.write} (mode ${op.mode})`)
@@ -42,38 +41,37 @@ export function showOp(op: Op): string {
 }
 
 function showCopy({ copy, into, also, except, last }: ImageCopy): string {
-  const more = also.length === 0 ? '' : `, and ${also.length} without a tag`
-  const less = except.length === 0 ? '' : `, but ${except.join(', ')}`
-  const when = last ? `when ${copy.url} refuses pushes, ` : ''
-  return `${when}copy every image that ${into.url} misses from ${copy.url}${more}${less}; compare every digest`
+  const untagged = also.length === 0 ? '' : `, and ${also.length} without a tag`
+  const exclusions = except.length === 0 ? '' : `, but ${except.join(', ')}`
+  const precondition = last ? `when ${copy.url} refuses pushes, ` : ''
+  return `${precondition}copy every image that ${into.url} misses from ${copy.url}${untagged}${exclusions}; compare every digest`
 }
 
 function showHaul(op: Transfer): string {
-  const place = showStore(op.store)
-  if ('keep' in op) return `keep ${op.keep} as ${op.as} in ${place}`
+  const location = showStore(op.store)
+  if ('keep' in op) return `keep ${op.keep} as ${op.as} in ${location}`
   if ('fetch' in op)
-    return `fetch ${op.fetch} from ${place} to ${op.to} (mode ${op.mode}, sha256 ${op.sha256.slice(0, 12)})`
-  return `prove ${op.prove.map(({ name }) => name).join(', ')} in ${place}: read back whole, digests and contents looked at`
+    return `fetch ${op.fetch} from ${location} to ${op.to} (mode ${op.mode}, sha256 ${op.sha256.slice(0, 12)})`
+  return `prove ${op.prove.map(({ name }) => name).join(', ')} in ${location}: read back whole, digests and contents looked at`
 }
 
-/** A place to keep files as a reader knows it. */
 export function showStore(store: StoreAddress): string {
-  const place =
+  const location =
     'directory' in store
       ? store.directory
       : 'host' in store
         ? `${store.host}:${store.path}`
         : `s3://${store.s3.bucket}/${store.s3.prefix}`
-  return store.age === undefined ? place : `${place} (age)`
+  return store.age === undefined ? location : `${location} (age)`
 }
 
-/** A check as a phrase: `web.ping@d1 is {"code":200}`. */
+/** Formats a check as in `web.ping@d1 is {"code":200}`. */
 export function showCheck(check: Check): string {
   const args = check.args === undefined ? '' : ` ${canonical(check.args)}`
   return visible(`${check.fact}@${check.host}${args} is ${canonical(check.is)}`)
 }
 
 function showWord(value: Value): string {
-  const shown = visible(showValue(value))
-  return typeof value === 'string' ? quote(shown) : shown
+  const text = visible(showValue(value))
+  return typeof value === 'string' ? quote(text) : text
 }

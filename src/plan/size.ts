@@ -1,4 +1,4 @@
-/** '1.2 GB': decimal units, as disks and networks are sold. */
+/** Formats a size in decimal units, such as '1.2 GB'. */
 export function sizeText(bytes: number): string {
   const units = ['B', 'kB', 'MB', 'GB', 'TB']
   let value = bytes

@@ -1,40 +1,40 @@
-/** The nouns of a plan. This folder imports nothing of ours and knows no product. */
+/** The data types of a plan. The `plan` folder imports no other folder and knows no product. */
 
 export type HostName = string
-/** 'web.join@web-2': stable, readable, never a position. */
+/** A stable, readable id such as 'web.join@web-2'. Never derived from the step's position. */
 export type StepId = string
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json }
-/** Lower-case hex sha256 of canonical bytes. */
+/** A sha256 digest in lower-case hex. */
 export type Digest = string
 
-/** One question put to one host. `args` narrows it (a path, a port) and may hold `{secret}` references. */
+/** A query of one fact on one host. `args` holds parameters such as a path or a port, and may contain `{secret}` references. */
 export interface FactRef {
   readonly fact: string
   readonly host: HostName
   readonly args?: Json
 }
 
-/** True when what was seen contains everything in `is` (see `matches`). */
+/** A query with an expected answer. The check holds if the actual answer contains everything in `is`. */
 export interface Check extends FactRef {
   readonly is: Json
 }
 
 /**
- * What must hold before a step is begun. `withinSeconds`: somebody's work that ends by itself may stand in its way, and gets so long; what
- * is seen then counts. Absent: it holds, or the plan does not fit any more.
+ * A check that must hold before a step starts. With `withinSeconds`, the step waits that long for the check. Without it, a
+ * failing check means that the plan is stale.
  */
 export interface Need extends Check {
   readonly withinSeconds?: number
 }
 
 /**
- * A string that may be known only at run time. References are bound just before use and never stored.
- * - `secret`: `env:NAME`, `file:PATH` and the like; resolved by the controller.
- * - `fact`: asked of a host just before use; `pick` is a dotted path into its answer.
- * - `file`: a file beside the playbook, pinned by the digest seen when the plan was made.
- * - `join`: its parts put together without a separator.
- * - `json`: the value as a JSON string literal, quotes included (to put a secret into a JSON body).
- * - `run`: the id of the run, for what it leaves on a host.
+ * A string that may be known only at run time. References are resolved just before use, and the result is never stored.
+ * - `secret`: a reference such as `env:NAME` or `file:PATH`, resolved by the controller.
+ * - `fact`: read from a host. `pick` is a dotted path into the answer.
+ * - `file`: a file next to the playbook, pinned by its digest at planning time.
+ * - `join`: the concatenation of its parts.
+ * - `json`: the value as a quoted JSON string, for putting a secret into a JSON body.
+ * - `run`: the id of the current run.
  */
 export type Value =
   | string
@@ -45,28 +45,28 @@ export type Value =
   | { readonly json: Value }
   | { readonly run: 'id' }
 
-/** Words, never a shell line: one function quotes them. A secret may stand in `stdin` or `env`, never in `argv`. */
+/** A command as a list of arguments, never a shell line. Secrets are allowed in `stdin` and `env`, but not in `argv`. */
 export interface Command {
   readonly argv: readonly Value[]
   readonly stdin?: Value
   readonly env?: { readonly [name: string]: Value }
 }
 
-/** Where large files are kept outside of the cluster. Data, so that a plan says where things go. */
+/** A location outside the cluster for large files, such as backups. */
 export type StoreAddress = {
-  /** Each file is encrypted to all of `recipients` (age) before it leaves the controller; `identity` opens it again. */
+  /** Files are encrypted with age for all `recipients` before they leave the controller. `identity` decrypts them. */
   readonly age?: { readonly recipients: readonly string[]; readonly identity: { readonly secret: string } }
 } & (
   | { readonly directory: string }
-  /** A folder of a host of the playbook. */
+  /** A folder on one of the playbook's hosts. */
   | { readonly host: HostName; readonly path: string }
   | {
       readonly s3: {
-        /** 'https://s3.eu-central-1.amazonaws.com', without the bucket. */
+        /** The URL without the bucket, such as 'https://s3.eu-central-1.amazonaws.com'. */
         readonly endpoint: string
         readonly region: string
         readonly bucket: string
-        /** Before each name; '' or it ends with '/'. */
+        /** The prefix of all object names. Either empty or ending in '/'. */
         readonly prefix: string
         readonly accessKey: { readonly secret: string }
         readonly secretKey: { readonly secret: string }
@@ -75,23 +75,23 @@ export type StoreAddress = {
 )
 
 /**
- * What an archive must be to count as one: each of `entries` is the source of a regular expression that some name in it matches. 'images': a tar
- * of a registry's folder, in which every tag has its image with all its layers.
+ * Criteria for a valid archive. Each of `entries` is a regular expression that must match a name in the archive. The form
+ * 'images' is a tar of a registry's folder in which every tag has all its layers.
  */
 export interface Proof {
   readonly form: 'tar' | 'json' | 'images'
   readonly entries: readonly string[]
   readonly atLeast: number
-  /** The file is a message encrypted with this passphrase (OpenPGP, symmetric); the archive is inside. */
+  /** The passphrase, if the archive is symmetrically encrypted with OpenPGP. */
   readonly passphrase?: { readonly secret: string }
 }
 
 /**
- * Large files between a host and a store, streamed through the controller, never whole in its memory.
- * - keep: the file at this path of the host goes to the store under the name `as`, with a record of its size and digest beside it.
- * - fetch: the file of this name comes to the host's path `to`, once its digest is the one of its record; `passphrase` opens it on the way.
- * - prove: what is kept under these names is read back whole and is what it should be; then `manifest` says so, the digest of each, in
- *   the form of sha256sum. What has no manifest is not complete. Nothing on any host is touched.
+ * Streams large files between a host and a store, through the controller.
+ * - keep: uploads the host's file under the name `as`, with a record of its size and digest.
+ * - fetch: downloads a file to the host's path `to` and verifies its digest. `passphrase` decrypts it.
+ * - prove: reads the stored files back, verifies them, and writes `manifest` in sha256sum format. A set without a manifest is
+ *   incomplete.
  */
 export type Transfer = {
   readonly store: StoreAddress
@@ -112,10 +112,7 @@ export type Transfer = {
     }
 )
 
-/**
- * A file beside the playbook that is too large for a message, or no text, streamed to this path of the host. What follows has to look at what
- * came, by its digest, and put it in its place.
- */
+/** Streams a large or binary local file to a host. Later operations must verify its digest and move it into place. */
 export interface FileUpload {
   readonly send: string
   readonly sha256: Digest
@@ -124,49 +121,50 @@ export interface FileUpload {
   readonly mode: string
   readonly on?: HostName
   readonly timeoutSeconds: number
-  /** Nothing but this very file is ever put at `to`: what lies there is its beginning, left by an attempt that broke off, and only the rest is sent. */
+  /** Resumes an interrupted upload. Safe only if no other file is ever written to `to`. */
   readonly continues?: true
 }
 
-/** A registry of images, as this machine reaches it. */
+/** An image registry as seen from the controller. */
 export interface ImageRegistry {
-  /** As clients name it: 'https://registry.example.com'. Its certificate has to be for this name, whichever member answers. */
+  /** The URL that clients use, such as 'https://registry.example.com'. Every member's certificate must be valid for it. */
   readonly url: string
-  /** Where its members answer, 'address:port'. Another one is tried where one takes no connection. */
+  /** The members as 'address:port'. If one refuses the connection, the next is tried. */
   readonly members: readonly string[]
-  /** PEM of who signs its certificate. Absent: as this machine trusts. */
+  /** The CA certificate in PEM format. Defaults to the controller's trust store. */
   readonly ca?: Value
   readonly login?: { readonly username: string; readonly password: { readonly secret: string } }
   /**
-   * Path of an API of its own that lists its repositories, and is told of a new one before anybody can push to it. Absent: the catalog of the
+   * Path of a vendor API that lists repositories and creates them before the first push. Defaults to the catalog of the
    * distribution API.
    */
   readonly repositories?: string
 }
 
 /**
- * Images of one registry are brought into another, streamed through the controller: every repository and tag, and whatever they name. What is
- * there already stays, so it may be repeated. Nothing is deleted. It fails where an image could not be copied, or has another digest afterwards.
+ * Copies all repositories and tags from one registry to another, through the controller. Idempotent, and deletes nothing. Fails
+ * if an image cannot be copied or its digest changes.
  */
 export interface ImageCopy {
   readonly copy: ImageRegistry
   readonly into: ImageRegistry
-  /** Images that have no tag and are wanted, 'team/app@sha256:…'. */
+  /** Untagged images to copy as well, such as 'team/app@sha256:…'. */
   readonly also: readonly string[]
-  /** What is not copied: 'team/app' or 'team/app:1.0'. */
+  /** Repositories or tags to skip, such as 'team/app' or 'team/app:1.0'. */
   readonly except: readonly string[]
-  /** It begins only when every member of the first registry that answers refuses pushes: so nothing comes after it. */
+  /** Marks the final copy, which starts only when every reachable member of the source registry refuses pushes. */
   readonly last?: true
-  /** The host that it is told of. It is done from the controller, and touches none. */
+  /** The host under which the copy is reported. The copy itself runs on the controller. */
   readonly on?: HostName
   readonly timeoutSeconds: number
 }
 
 /**
- * The only ways to touch the world. `on` names another host than the step's own (a balancer drained around a change).
- * `failsOn` is the source of a regular expression: a line of output that matches it is a failure even when the exit
- * code is 0 (vendor tools do that). `answer` is a JSON schema; the answer false stops the step. `replaces` names the file whose place a
- * written one takes later in the step, once it was tested: plans show what changes there.
+ * An operation, the only way in which a step acts.
+ * - `on`: runs it on another host than the step's, such as a load balancer.
+ * - `failsOn`: a regular expression for output lines that mean failure despite exit code 0.
+ * - `replaces`: the file that this temporary file will replace after validation. Plans show the diff for that file.
+ * - `answer`: a JSON schema for the user's reply. The reply `false` stops the step.
  */
 export type Op =
   | {
@@ -188,89 +186,88 @@ export type Op =
   | { readonly await: readonly Check[]; readonly withinSeconds: number }
   | { readonly ask: string; readonly answer: Json }
 
-/** What shall hold afterwards, and how it is brought about. */
+/** A desired state (`goal`) and the operations that reach it (`run`). */
 export interface Change {
   readonly goal: readonly Check[]
   readonly run: readonly Op[]
-  /** How long the goal may take to show after `run` has ended. */
+  /** The time to wait for the goal to hold after `run` has finished. */
   readonly withinSeconds: number
 }
 
 export type Risk = 'none' | 'interrupts' | 'irreversible'
 
-/** The changes that a step may make on its host. Plans use them to predict later steps. Empty: the step changes nothing. */
+/** The changes that a step may make on its host, used to predict later steps. An empty object means no changes. */
 export interface Touches {
   /** The step brings the paths of its goal into the state that the goal describes. */
   readonly goalPaths?: true
-  /** Other files and folders that it may change, with everything in them. */
+  /** Other files and folders that the step may change, including their content. */
   readonly paths?: readonly string[]
-  /** Facts whose answers it may change, for all arguments. */
+  /** Facts whose answers the step may change, for any arguments. */
   readonly facts?: readonly string[]
-  /** Names of packages or accounts. Any check that mentions one may change. */
+  /** Names of packages or accounts. The step may affect any check that mentions one of them. */
   readonly names?: readonly string[]
-  /** It may bring files, packages and accounts that the plan cannot list. */
+  /** The step may add files, packages and accounts that the plan cannot list. */
   readonly addsUnknown?: true
-  /** It starts or stops programs, which open ports and write their own files anywhere but in the folders of `spare`. */
+  /** The step starts or stops programs, which may open ports and write files anywhere outside the folders in `spare`. */
   readonly programs?: { readonly spare: readonly string[] }
-  /** It runs commands of the playbook, which may change whatever their text names. */
+  /** The step runs playbook commands, which may change anything that their text mentions. */
   readonly commands?: true
 }
 
-/** A Hoare triple as data: where `requires` holds, `run` makes `goal` hold; meanwhile `during` holds. */
+/** One step of a plan. If `requires` holds, `run` makes `goal` hold. `during` describes the state while the step runs. */
 export interface Step extends Change {
   readonly id: StepId
-  /** 'web.join': its page in `explain`, its history of durations. */
+  /** The kind, such as 'web.join'. Selects the `explain` page and the duration history. */
   readonly kind: string
   readonly title: string
-  /** Heading it is shown under, in order of first appearance. */
+  /** The heading under which the step is shown. Headings appear in order of first use. */
   readonly section: string
   readonly host: HostName
   readonly needs: readonly StepId[]
   readonly requires: readonly Need[]
   readonly during: readonly Check[]
   readonly risk: Risk
-  /** The step is irreversible because of what it deletes, and the playbook does not say so. No backup of a product covers that data. */
+  /**
+   * The step is irreversible because it deletes data, although the playbook does not declare that. Product backups do not cover
+   * such data.
+   */
   readonly inferredRisk?: true
-  /** Absent: a step of the playbook may change anything, and a step of a product keeps to its own files. */
+  /** If absent, a playbook step may change anything, and a product's step changes only its own files. */
   readonly touches?: Touches
-  /** May `run` be repeated when nobody knows how far it got? */
+  /** Whether to repeat `run` or ask the user when an earlier attempt's outcome is unknown. */
   readonly inDoubt: 'repeat' | 'ask'
-  /** How often `run` is begun again after it has failed. Absent: never. */
+  /** Number of retries after `run` fails. Defaults to 0. */
   readonly retries?: number
-  /** At most one step that names the same lane runs at a time (the product's own bootstrapper lock, for example). */
+  /** Steps with the same lane never run at the same time, for example because the product's installer takes a lock. */
   readonly lane?: string
-  /** Steps of the same host that may be at work meanwhile. Absent: a host has one step at a time. It need not stand in both. */
+  /** Steps on the same host that may run concurrently with this one. Listing the pair on either step is enough. */
   readonly beside?: readonly StepId[]
-  /** Typical and slow seconds, for the estimate. */
+  /** The median and 90th-percentile duration, for the time estimate. */
   readonly takes: { readonly p50Seconds: number; readonly p90Seconds: number }
-  /** Absent: nothing undoes it. */
+  /** The change that rolls the step back. Absent if there is none. */
   readonly undo?: Change
   /**
-   * Parts of the goal that may come true by themselves when an earlier step has to do with one of these hosts: a balancer sends again
-   * to a server that is back, a node whose engine starts is a member again. Where nothing else of the goal is missing the plan says
-   * that the step is needed only if they have not. Set only where what was seen speaks for it.
+   * Goal checks that may become true as a side effect of earlier steps on these hosts, as when a balancer resumes sending to a
+   * restarted server. If only these checks are unmet, the plan shows the step as conditional.
    */
   readonly mayFollow?: { readonly checks: readonly Check[]; readonly hosts: readonly HostName[] }
-  /** What is true when it has run, besides its goal, and was not before: that a later step is owed. Absent: nothing. */
+  /** Checks that become true when the step runs, apart from its goal: the `onChange` notes for later steps. */
   readonly leaves?: readonly Check[]
-  /** It is needed only while one of these does not hold: a host leaves its balancer only for a step that runs. Absent: as its goal says. */
+  /** The step is needed only while one of these checks fails. For example, a host is drained only if a later step will change it. */
   readonly onlyFor?: readonly Check[]
-  /** Something that it uses is known only when these have run: the playbook's own question has no answer before. Absent: all is known. */
+  /** Steps that must run before a playbook fact that this step uses has a value. */
   readonly knownAfter?: readonly StepId[]
-  /** So many hosts may fail within this group before everything stops: the others go on. Absent: none may. */
+  /** Number of hosts in the group that may fail without stopping the other hosts. Defaults to 0. */
   readonly mayFail?: { readonly group: string; readonly hosts: number }
-  /** Nothing tells whether it is needed, so it runs every time. It has no goal then. */
+  /** The step has no goal to check, so it runs on every apply. */
   readonly opaque?: true
-  /** Its host was not seen, and it is wanted only where this condition holds. `ask` is the question that tells a person. */
+  /** A `when` condition that could not be evaluated during planning. `ask` is the query that would decide it. */
   readonly given?: { readonly condition: string; readonly ask: FactRef }
-  /**
-   * It does nothing and is done when all that it needs is: many steps that each wait for many others need it instead. Its host is never
-   * asked for it.
-   */
+  /** The step only waits for its `needs`, so that many later steps can share one dependency. Its host is never contacted. */
   readonly barrier?: true
 }
 
-/** One voter: whether it belongs to the group, and whether it is up. Unknown `member` counts as a member that is down. */
+/** A possible member of a quorum, with checks for its membership and health. Unknown membership counts as a member that is down. */
 export interface Voter {
   readonly name: string
   readonly member: Check
@@ -281,7 +278,7 @@ export interface Voter {
 export interface Quorum {
   readonly name: string
   readonly voters: readonly Voter[]
-  /** Somebody's reason why a step may leave it without its majority: such a step then runs alone. Absent: none may. */
+  /** The user's reason for allowing a step to break the majority. Such a step runs alone. If absent, no step may. */
   readonly mayBreak?: string
 }
 
@@ -292,11 +289,11 @@ export interface Host {
   readonly user: string
   readonly roles: readonly string[]
   readonly site?: string
-  /** Name of another host of the playbook to connect through. */
+  /** The name of another playbook host to use as SSH jump host. */
   readonly jump?: HostName
   readonly identityFile?: string
   readonly password?: { readonly secret: string }
-  /** How commands become root's: not at all (the user may do it all), or by sudo, with a password when it asks for one. */
+  /** How commands get root privileges: without sudo, by passwordless sudo, or by sudo with this password. */
   readonly sudo: 'no' | 'nopasswd' | { readonly secret: string }
 }
 
@@ -306,32 +303,32 @@ export interface Plan {
   readonly from: { readonly playbook: Digest; readonly facts: Digest }
   readonly hosts: { readonly [name: HostName]: Host }
   readonly quorums: readonly Quorum[]
-  /** In an order that respects `needs`; the same input gives the same bytes. */
+  /** The steps in dependency order. The order is deterministic. */
   readonly steps: readonly Step[]
-  /** Hosts that it goes on without, and the steps that are left undone for it. */
+  /** The hosts that the plan leaves out, and the steps that are skipped as a result. */
   readonly without?: {
     readonly hosts: readonly HostName[]
     readonly left: readonly { readonly step: StepId; readonly title: string; readonly why: string }[]
   }
-  /** What somebody chose of the playbook (`--only`). The other hosts are among those of `without`. */
+  /** The selection made with `--only`. Unselected hosts are listed in `without`. */
   readonly only?: Only
 }
 
-/** A part of a playbook. */
+/** The part of a playbook that `--only` selects. */
 export interface Only {
-  /** As it was said, sorted: hosts, roles, names of steps. */
+  /** The hosts, roles and step names as given, sorted. */
   readonly chosen: readonly string[]
-  /** Where something may be done. */
+  /** The hosts that may be changed. */
   readonly hosts: readonly HostName[]
-  /** Steps that are not chosen and follow a change on one of the hosts. */
+  /** Unselected `onChange` steps that a change on the selected hosts can trigger. */
   readonly follow: readonly Follower[]
 }
 
-/** A step that is due once something was changed, as its notes name it (`plan/owed.ts`). */
+/** An `onChange` step on one host. `owed` is the name of its notes (see plan/owed.ts). */
 export interface Follower {
   readonly owed: string
   readonly name: string
   readonly host: HostName
-  /** The run since which it is owed. */
+  /** The id of the run since which the step has been pending. */
   readonly since?: string
 }

@@ -1,55 +1,57 @@
 import type { Outlook } from './preview.ts'
 import type { FactRef, Plan, Step, StepId } from './step.ts'
 
-/** A value that nobody can know when the plan is made. It is asked just before it is used, and never stored. */
+/** A value that is unknown during planning. It is read just before use and never stored. */
 export interface Unknown {
   readonly fact: string
   readonly host: string
   /** Dotted path into the answer. */
   readonly pick: string
-  /** The step by whose end it is known at the latest. */
+  /** The step after which the value is known at the latest. */
   readonly step: StepId
-  /** 'while': the step that uses it brings it about itself. */
+  /** 'while' if the step that uses the value also produces it. */
   readonly when: 'after' | 'while'
-  /** Steps that use it, in order. */
+  /** The steps that use the value, in plan order. */
   readonly usedBy: readonly StepId[]
 }
 
-/** What a machine tells of itself (its name), and what the playbook asks, is there before any step. */
+/** Facts about the operating system and playbook facts exist before any step has run. */
 const THERE = new Set(['os.', 'step.'])
 
 /**
- * What becomes known only while the plan runs, by the order of its first use, with the step that makes it known: the one that uses it,
- * where its own goal is about that very question; else the first before it whose goal is; else the last before it whose goal is about the same
- * product on the same host. A value that no such step comes before is there to be asked already, and is no unknown.
+ * Lists the values that become known only during the run, in order of first use. The producing step is the first match of:
+ * - the step that uses the value, if its goal checks the same fact
+ * - the first earlier step whose goal checks that fact
+ * - the last earlier step whose goal checks the same product on the same host
+ * A value without a producing step is already available and is not listed.
  */
 export function unknowns(plan: Plan, outlooks: readonly Outlook[]): readonly Unknown[] {
-  const held = new Set(outlooks.filter(one => one.will === 'hold').map(one => one.step))
+  const held = new Set(outlooks.filter(forecast => forecast.will === 'hold').map(forecast => forecast.step))
   const found = new Map<string, Unknown & { readonly usedBy: StepId[] }>()
-  const there = new Set<string>()
-  const before = new Sources()
+  const alreadyAvailable = new Set<string>()
+  const producers = new Sources()
   for (const step of plan.steps) {
     if (held.has(step.id)) continue
     for (const { ref, pick } of latesOf(step)) {
       const key = `${ref.fact}@${ref.host} ${pick}`
-      if (there.has(key)) continue
+      if (alreadyAvailable.has(key)) continue
       const known = found.get(key)
-      const told = step.knownAfter?.findLast(id => !held.has(id))
-      const source = known ?? (told === undefined ? before.of(ref, step) : { step: told, when: 'after' })
+      const lastProducer = step.knownAfter?.findLast(id => !held.has(id))
+      const source = known ?? (lastProducer === undefined ? producers.of(ref, step) : { step: lastProducer, when: 'after' })
       if (source === undefined) {
-        there.add(key)
+        alreadyAvailable.add(key)
         continue
       }
       const usedBy = known?.usedBy ?? []
       usedBy.push(step.id)
       found.set(key, { fact: ref.fact, host: ref.host, pick, step: source.step, when: source.when, usedBy })
     }
-    before.add(step)
+    producers.add(step)
   }
   return [...found.values()]
 }
 
-/** The steps so far by what their goals are about. */
+/** Indexes the steps seen so far by the facts that their goals check. */
 class Sources {
   readonly #first = new Map<string, StepId>()
   readonly #last = new Map<string, StepId>()
@@ -60,9 +62,9 @@ class Sources {
       this.#last.set(`${productOf(fact)}@${host}`, id)
     }
   }
-  of({ fact, host }: FactRef, user: Step): Pick<Unknown, 'step' | 'when'> | undefined {
-    if (user.goal.some(check => check.fact === fact && check.host === host))
-      return { step: user.id, when: 'while' }
+  of({ fact, host }: FactRef, consumer: Step): Pick<Unknown, 'step' | 'when'> | undefined {
+    if (consumer.goal.some(check => check.fact === fact && check.host === host))
+      return { step: consumer.id, when: 'while' }
     const product = productOf(fact)
     const step =
       this.#first.get(`${fact}@${host}`) ??
@@ -71,12 +73,12 @@ class Sources {
   }
 }
 
-/** 'ucp.' of 'ucp.node' */
+/** Returns 'ucp.' for 'ucp.node'. */
 function productOf(fact: string): string {
   return fact.slice(0, fact.indexOf('.') + 1)
 }
 
-/** The late values of a step's commands and files, each once. */
+/** Returns the distinct fact references in a step's operations. */
 function latesOf(step: Step): readonly { readonly ref: FactRef; readonly pick: string }[] {
   const found = new Map<string, { readonly ref: FactRef; readonly pick: string }>()
   const visit = (value: unknown): void => {

@@ -1,7 +1,4 @@
-/**
- * The whole components of a version from the left: '19.03.15-ce' is [19, 3, 15], and '25.0.8m1', a rebuild of 25.0.8, is [25, 0, 8, 1]. What follows
- * the first '-' is left out.
- */
+/** Parses '19.03.15-ce' as [19, 3, 15], ignoring everything after '-'. The rebuild '25.0.8m1' gives [25, 0, 8, 1]. */
 export function components(version: string): readonly number[] {
   const [plain = ''] = version.split('-')
   return plain
@@ -10,7 +7,7 @@ export function components(version: string): readonly number[] {
     .map(Number)
 }
 
-/** Below 0: `a` is older. 0: equal in every component. Missing components count as 0. */
+/** Returns a negative number if `a` is older, 0 if equal, and a positive number if newer. Missing components count as 0. */
 export function compareVersions(a: string, b: string): number {
   const [left, right] = [components(a), components(b)]
   for (let i = 0; i < Math.max(left.length, right.length); i++) {
@@ -20,12 +17,12 @@ export function compareVersions(a: string, b: string): number {
   return 0
 }
 
-export function atLeast(version: string, least: string): boolean {
-  return compareVersions(version, least) >= 0
+export function atLeast(version: string, minimum: string): boolean {
+  return compareVersions(version, minimum) >= 0
 }
 
-/** '19.03' covers every 19.03.x and not 19.030: whole components are compared, as many as `prefix` has. */
+/** True if the version starts with the components of `prefix`. '19.03' covers 19.03.15 but not 19.030. */
 export function coversVersion(prefix: string, version: string): boolean {
-  const seen = components(version)
-  return components(prefix).every((component, i) => seen[i] === component)
+  const actual = components(version)
+  return components(prefix).every((component, i) => actual[i] === component)
 }

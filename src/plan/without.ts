@@ -4,7 +4,6 @@ import type { RulePage } from './finding.ts'
 import { isOfPlaybook } from './only.ts'
 import type { Check, HostName, Plan, Quorum, Step, StepId } from './step.ts'
 
-/** Pages of what `--without` has to say. */
 export const withoutPages: readonly RulePage[] = [
   {
     code: 'RB0860',
@@ -22,84 +21,82 @@ export const withoutPages: readonly RulePage[] = [
   },
 ]
 
-/** A group that could not have its majority while these hosts are out, and the step that would change it all the same. */
+/** A quorum that has no majority without the excluded hosts, and a step that would still change it. */
 export interface Endangered {
   readonly quorum: string
-  /** At most so many of its voters can be up. */
+  /** The highest number of voters that can be up. */
   readonly up: number
   readonly voters: number
   readonly step: StepId
 }
 
-/** What of a plan can be done while some of its hosts are out. */
+/** The part of a plan that can run while some hosts are excluded. */
 export interface Without {
-  /** Its quorums and hosts are those of the whole; `without` says what is left undone and why. */
+  /** The plan keeps all its hosts and quorums. Its `without` lists the skipped steps and the reasons. */
   readonly plan: Plan
-  /** Not empty: the plan is to be refused. */
+  /** If this list is not empty, the plan must be refused. */
   readonly endangered: readonly Endangered[]
 }
 
 /**
- * The part of a plan that does not need the hosts named. Pure.
+ * Removes the steps that need the excluded hosts. Pure.
  *
- * A step needs a host when it runs there, asks it something, or its checks speak of it by name. A step that needs one that is left
- * out needs it too, but for two cases: what was to be reached is known to hold, or the same work goes on on
- * other hosts (one of several joins), where order alone made it wait.
- *
- * Groups keep all their voters: one that is out counts as down, as nobody can tell.
+ * A step needs a host if it runs there, queries it or names it in a check. Dependents of a removed step are removed too, unless
+ * their goal is already met or the same work continues on other hosts. Quorums keep all their voters, and excluded hosts count
+ * as down.
  */
-export function goWithout(plan: Plan, out: readonly HostName[], facts: Facts): Without {
+export function goWithout(plan: Plan, excluded: readonly HostName[], facts: Facts): Without {
   const { only } = plan
-  if (out.length === 0 && only === undefined) return { plan, endangered: [] }
-  // A host may be asked for the sake of own steps alone, as a balancer that others leave: for products it is out all the same.
-  const beyond =
+  if (excluded.length === 0 && only === undefined) return { plan, endangered: [] }
+  // With `--only`, an unselected host such as a balancer may be reachable for playbook steps. For products it still counts as excluded.
+  const excludedForProducts =
     only === undefined
-      ? out
-      : Object.keys(plan.hosts).filter(host => out.includes(host) || !only.hosts.includes(host))
-  const [needsOut, needsBeyond] = [needing(plan, out), needing(plan, beyond)]
+      ? excluded
+      : Object.keys(plan.hosts).filter(host => excluded.includes(host) || !only.hosts.includes(host))
+  const [needsOut, needsBeyond] = [needing(plan, excluded), needing(plan, excludedForProducts)]
   const needs = (step: Step): string | undefined => (isOfPlaybook(step) ? needsOut : needsBeyond)(step)
-  /** It is done, and there is no need to look again: of a host that is out, or where only hosts that are out tell whether it may begin. */
-  const isOver = (step: Step): boolean =>
-    out.includes(step.host) ||
-    (only !== undefined && !isOfPlaybook(step) && (beyond.includes(step.host) || step.during.length > 0))
-  const met = (step: Step): boolean => step.goal.length > 0 && step.goal.every(check => holds(check, facts))
-  const reasons = new Map(plan.steps.map(step => [step.id, met(step) ? undefined : needs(step)]))
-  /** How many steps of a kind need none of the hosts. */
-  const going = new Map<string, number>()
+  /** True if a step whose goal is met can be dropped, because checking it again would need an excluded host. */
+  const needsNoRecheck = (step: Step): boolean =>
+    excluded.includes(step.host) ||
+    (only !== undefined && !isOfPlaybook(step) && (excludedForProducts.includes(step.host) || step.during.length > 0))
+  const isMet = (step: Step): boolean => step.goal.length > 0 && step.goal.every(check => holds(check, facts))
+  const reasons = new Map(plan.steps.map(step => [step.id, isMet(step) ? undefined : needs(step)]))
+  /** Number of steps with each id prefix that need no excluded host. */
+  const runnableCounts = new Map<string, number>()
   for (const step of plan.steps)
-    if (reasons.get(step.id) === undefined) going.set(stem(step), (going.get(stem(step)) ?? 0) + 1)
+    if (reasons.get(step.id) === undefined) runnableCounts.set(stem(step), (runnableCounts.get(stem(step)) ?? 0) + 1)
   const left = new Map<StepId, string>()
-  /** Steps not in the plan that nobody has to wait for, and what they would have waited for. */
-  const passed = new Map<StepId, readonly StepId[]>()
-  /** Steps of products that are left undone in a part that was chosen: own steps go on, and their `requires` says whether they can. */
+  /** Steps that their dependents bypass, mapped to the dependencies that replace them. */
+  const bypassed = new Map<StepId, readonly StepId[]>()
+  /** Product steps skipped because of `--only`. Playbook steps do not wait for them and rely on their own `requires`. */
   const ignored = new Map<StepId, readonly StepId[]>()
   const steps: Step[] = []
   for (const step of plan.steps) {
-    const all = step.needs.flatMap(need => passed.get(need) ?? [need])
-    const further = all.flatMap(need => ignored.get(need) ?? [need])
-    const own = [...new Set(isOfPlaybook(step) ? further : all)]
-    const wanting = own.find(need => left.has(need))
+    const direct = step.needs.flatMap(need => bypassed.get(need) ?? [need])
+    const transitive = direct.flatMap(need => ignored.get(need) ?? [need])
+    const dependencies = [...new Set(isOfPlaybook(step) ? transitive : direct)]
+    const blocker = dependencies.find(need => left.has(need))
     if (step.barrier) {
-      steps.push({ ...step, needs: own.filter(need => !left.has(need)) })
-      if (wanting !== undefined) passed.set(step.id, [step.id, wanting])
+      steps.push({ ...step, needs: dependencies.filter(need => !left.has(need)) })
+      if (blocker !== undefined) bypassed.set(step.id, [step.id, blocker])
       continue
     }
-    if (met(step) && isOver(step)) {
-      passed.set(step.id, own)
+    if (isMet(step) && needsNoRecheck(step)) {
+      bypassed.set(step.id, dependencies)
       continue
     }
     const reason =
-      reasons.get(step.id) ?? (wanting === undefined || met(step) ? undefined : `needs ${wanting}`)
+      reasons.get(step.id) ?? (blocker === undefined || isMet(step) ? undefined : `needs ${blocker}`)
     if (reason === undefined) {
-      steps.push({ ...step, needs: own.filter(need => !left.has(need)) })
-      // What comes after it still comes after what is left undone before it.
-      if (wanting !== undefined) passed.set(step.id, [step.id, wanting])
+      steps.push({ ...step, needs: dependencies.filter(need => !left.has(need)) })
+      // Dependents of this step must still be blocked by the skipped step before it.
+      if (blocker !== undefined) bypassed.set(step.id, [step.id, blocker])
       continue
     }
     left.set(step.id, reason)
-    if (only !== undefined && !isOfPlaybook(step)) ignored.set(step.id, further)
-    const others = (going.get(stem(step)) ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
-    if (others > 0 && wanting === undefined) passed.set(step.id, own)
+    if (only !== undefined && !isOfPlaybook(step)) ignored.set(step.id, transitive)
+    const others = (runnableCounts.get(stem(step)) ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
+    if (others > 0 && blocker === undefined) bypassed.set(step.id, dependencies)
   }
   const byId = new Map(plan.steps.map(step => [step.id, step]))
   const undone = [...left].flatMap(([id, why]) => {
@@ -108,60 +105,60 @@ export function goWithout(plan: Plan, out: readonly HostName[], facts: Facts): W
   })
   const before = plan.without ?? { hosts: [], left: [] }
   const without = {
-    hosts: [...new Set([...before.hosts, ...out])].sort(),
+    hosts: [...new Set([...before.hosts, ...excluded])].sort(),
     left: [...before.left, ...undone],
   }
   return {
-    plan: { ...plan, without, steps: counted(plan, steps, out) },
+    plan: { ...plan, without, steps: counted(plan, steps, excluded) },
     endangered: plan.quorums.flatMap(quorum => {
-      const changing = steps.filter(step => !met(step))
-      if (only === undefined) return danger(quorum, changing, out)
-      const own = danger(quorum, changing.filter(isOfPlaybook), out)
+      const changing = steps.filter(step => !isMet(step))
+      if (only === undefined) return danger(quorum, changing, excluded)
+      const byPlaybookSteps = danger(quorum, changing.filter(isOfPlaybook), excluded)
       const others = changing.filter(step => !isOfPlaybook(step))
-      return own.length > 0 ? own : danger(quorum, others, beyond)
+      return byPlaybookSteps.length > 0 ? byPlaybookSteps : danger(quorum, others, excludedForProducts)
     }),
   }
 }
 
-/** Hosts that are left out count among those that may fail within a group. */
-function counted(plan: Plan, steps: readonly Step[], out: readonly HostName[]): readonly Step[] {
-  const lost = new Map<string, Set<HostName>>()
+/** Counts excluded hosts against each group's `mayFail` limit. */
+function counted(plan: Plan, steps: readonly Step[], excluded: readonly HostName[]): readonly Step[] {
+  const excludedByGroup = new Map<string, Set<HostName>>()
   for (const { host, mayFail } of plan.steps)
-    if (mayFail !== undefined && out.includes(host))
-      lost.set(mayFail.group, (lost.get(mayFail.group) ?? new Set()).add(host))
-  if (lost.size === 0) return steps
+    if (mayFail !== undefined && excluded.includes(host))
+      excludedByGroup.set(mayFail.group, (excludedByGroup.get(mayFail.group) ?? new Set()).add(host))
+  if (excludedByGroup.size === 0) return steps
   return steps.map(step => {
     const { mayFail } = step
     if (mayFail === undefined) return step
-    const hosts = Math.max(0, mayFail.hosts - (lost.get(mayFail.group)?.size ?? 0))
+    const hosts = Math.max(0, mayFail.hosts - (excludedByGroup.get(mayFail.group)?.size ?? 0))
     return { ...step, mayFail: { ...mayFail, hosts } }
   })
 }
 
-/** Tells why a step needs one of these hosts; undefined where it does not. */
-export function needing(plan: Plan, out: readonly HostName[]): (step: Step) => string | undefined {
-  const names = new Set([...out, ...plan.quorums.flatMap(quorum => aliases(quorum, out))])
+/** Returns a function that explains why a step needs an excluded host, or returns undefined if it does not. */
+export function needing(plan: Plan, excluded: readonly HostName[]): (step: Step) => string | undefined {
+  const names = new Set([...excluded, ...plan.quorums.flatMap(quorum => aliases(quorum, excluded))])
   return step => {
-    const host = [step.host, ...hostsOfOps(step)].find(one => out.includes(one))
+    const host = [step.host, ...hostsOfOps(step)].find(name => excluded.includes(name))
     if (host !== undefined) return `runs on ${host}`
-    const check = [...step.requires, ...step.goal, ...awaited(step)].find(one => speaksOf(one, names))
+    const check = [...step.requires, ...step.goal, ...awaited(step)].find(candidate => speaksOf(candidate, names))
     if (check !== undefined) return `asks about ${nameIn(check, names) ?? ''} (${check.fact})`
     return undefined
   }
 }
 
-/** 'web.join' of 'web.join@web-2': the kind may differ by what is known of a host, the id does not. */
+/** Returns 'web.join' for 'web.join@web-2'. Unlike the kind, this prefix does not depend on the host's state. */
 function stem({ id }: Step): string {
   return id.split('@')[0] ?? id
 }
 
-/** What a group calls those of its voters that are out: a name that it gives to no other. */
-function aliases({ voters }: Quorum, out: readonly HostName[]): readonly string[] {
+/** Returns the names by which a quorum's checks refer to excluded voters: keys that no other voter has. */
+function aliases({ voters }: Quorum, excluded: readonly HostName[]): readonly string[] {
   if (voters.length < 2) return []
   const keysOf = ({ is }: Check): readonly string[] =>
     typeof is === 'object' && is !== null && !Array.isArray(is) ? Object.keys(is) : []
   return voters
-    .filter(voter => out.includes(voter.member.host))
+    .filter(voter => excluded.includes(voter.member.host))
     .flatMap(voter =>
       keysOf(voter.member).filter(key =>
         voters.every(other => other === voter || !keysOf(other.member).includes(key)),
@@ -169,14 +166,14 @@ function aliases({ voters }: Quorum, out: readonly HostName[]): readonly string[
     )
 }
 
-function danger(quorum: Quorum, steps: readonly Step[], out: readonly HostName[]): readonly Endangered[] {
+function danger(quorum: Quorum, steps: readonly Step[], excluded: readonly HostName[]): readonly Endangered[] {
   const voters = quorum.voters.length
   const up = quorum.voters.filter(
-    ({ member, up: check }) => !out.includes(member.host) && !out.includes(check.host),
+    ({ member, up: check }) => !excluded.includes(member.host) && !excluded.includes(check.host),
   ).length
   if (up === voters || up >= Math.floor(voters / 2) + 1) return []
   const keys = new Set(quorum.voters.flatMap(({ member, up: check }) => [factKey(member), factKey(check)]))
-  const step = steps.find(one => [...one.goal, ...one.during].some(check => keys.has(factKey(check))))
+  const step = steps.find(candidate => [...candidate.goal, ...candidate.during].some(check => keys.has(factKey(check))))
   return step === undefined ? [] : [{ quorum: quorum.name, up, voters, step: step.id }]
 }
 
@@ -184,7 +181,7 @@ function awaited(step: Step): readonly Check[] {
   return step.run.flatMap(op => ('await' in op ? op.await : []))
 }
 
-/** Hosts that a step's ops run on, or ask something of just before they run. */
+/** Returns the hosts that a step's operations run on or read late values from. */
 function hostsOfOps(step: Step): readonly HostName[] {
   const hosts: HostName[] = []
   const visit = (value: unknown): void => {

@@ -9,55 +9,55 @@ import type { Due } from './onChange.ts'
 import type { Put } from './puts.ts'
 import type { Reader } from './words.ts'
 
-/** Where a step is made: its host, a name for it that can stand in a path, and the reader of what it says. */
+/** The inputs for building a playbook step on one host. */
 export interface Site {
   readonly host: HostName
   readonly slug: string
   readonly read: Reader
-  /** What hosts have said so far. */
+  /** Facts collected from the hosts so far. */
   readonly facts?: Facts
-  /** The step has `onChange`. */
+  /** Set for a step with `onChange`, and for a reboot. */
   readonly due?: Due
-  /** What other steps put there, for one that takes away the rest. Undefined: nobody can tell yet. */
+  /** Paths that other steps create, which a prune step must keep. Undefined if they are not known yet. */
   readonly puts?: readonly Put[] | undefined
 }
 
-/** What an action is made into: the part of a step that differs from action to action. */
+/** The part of a step that depends on its kind: goal, operations, duration and risk. */
 export interface Deed extends Change {
   readonly takes: Step['takes']
   readonly inDoubt?: Step['inDoubt']
   readonly requires?: readonly Need[]
   readonly risk?: Risk
   readonly undo?: Change
-  /** Set by `deedOf`, from `Action.touches`. */
+  /** Set by `draftStep` from `StepKind.touches`. */
   readonly touches?: Touches
-  /** Nothing tells whether it is needed, so it runs every time. */
+  /** True if the step has no goal to check, and therefore runs on every apply. */
   readonly opaque?: true
 }
 
-/** All there is to know of one kind of own steps, with its page. */
+/** Defines one kind of playbook step, such as `file` or `service`, including its help page. */
 export interface Action<Spec> extends Pick<KindPage, 'title' | 'does' | 'care'> {
-  /** Its questions, besides those of the operating system and about paths. */
+  /** Facts that this kind adds to the shared facts about paths and the operating system. */
   readonly facts?: readonly Fact[]
-  /** What it is on one host. @throws Mistake, Undecided */
-  deed(spec: Spec, site: Site, at: Mistake['path']): Deed
-  /** Returns what the step may change on its host. Undefined: anything. */
-  touches(deed: Deed): Touches | undefined
+  /** Builds the step for one host. `at` is the key path for error messages. @throws StepError, UndecidedError */
+  deed(spec: Spec, context: Site, at: Mistake['path']): Deed
+  /** Returns what the step may change on its host, or undefined if it may change anything. */
+  touches(draft: Deed): Touches | undefined
   /** True if the step deletes data that nothing restores. Such a step is irreversible. */
   deletesData?(spec: Spec): boolean
-  /** How the twin answers its commands. */
+  /** Simulates the commands of this kind on a simulated host. */
   readonly answer?: Model
 }
 
-/** Returns one text argument of each check of a goal that has it, without repetitions. */
+/** Returns the distinct `name` or `path` arguments of the checks in a goal. */
 export function goalArguments({ goal }: Pick<Deed, 'goal'>, name: 'name' | 'path'): readonly string[] {
   return [...new Set(goal.map(({ args }) => member(args, name)).filter(value => typeof value === 'string'))]
 }
 
-/** How the twin answers one action's commands, at once. */
+/** Simulates a command that finishes immediately. Returns undefined for a command that the simulator does not know. */
 export type Answer = (line: Line, host: HostName, estate: Estate) => Exit | undefined
 
-/** `sh -c SCRIPT NAME word…`: the name by which the twin knows the script, and the words after it. */
+/** Parses `sh -c SCRIPT NAME ARG…`. Simulators recognize a script by NAME. */
 export function scriptOf({
   argv,
 }: Line): { readonly name: string; readonly words: readonly string[] } | undefined {

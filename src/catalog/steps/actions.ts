@@ -34,7 +34,7 @@ import { user } from './user.ts'
 import { answerWrapped } from './wrappedModel.ts'
 import { waitFor } from './waitFor.ts'
 
-/** What an entry under `steps:` can do: a new kind is one file and one name here. */
+/** The implementation of every step kind, by its key in the playbook. */
 const actions: { readonly [Kind in ActionSpec['kind']]: Action<Extract<ActionSpec, { kind: Kind }>> } = {
   command,
   file,
@@ -56,28 +56,27 @@ const actions: { readonly [Kind in ActionSpec['kind']]: Action<Extract<ActionSpe
   pause,
 }
 
-/** What an action is on one host. @throws Mistake, Undecided */
-export function deedOf(spec: ActionSpec, site: Site, at: Mistake['path']): Deed {
-  const action: Action<ActionSpec> = actions[spec.kind]
-  const deed = action.deed(spec, site, at)
-  const touches = action.touches(deed)
-  return touches === undefined ? deed : { ...deed, touches }
+/** Builds the draft of a step for one host. @throws StepError, UndecidedError */
+export function deedOf(spec: ActionSpec, context: Site, at: Mistake['path']): Deed {
+  const kind: Action<ActionSpec> = actions[spec.kind]
+  const draft = kind.deed(spec, context, at)
+  const touches = kind.touches(draft)
+  return touches === undefined ? draft : { ...draft, touches }
 }
 
 /** True if the action deletes data that nothing restores. */
 export function deletesData(spec: ActionSpec): boolean {
-  const action: Action<ActionSpec> = actions[spec.kind]
-  return action.deletesData?.(spec) ?? false
+  const kind: Action<ActionSpec> = actions[spec.kind]
+  return kind.deletesData?.(spec) ?? false
 }
 
-/** All questions that own steps put, besides those of the operating system. */
+/** All facts that playbook steps use, apart from those of the operating system. */
 export const facts: readonly Fact[] = [
   ...[thereFact, pathFact, fileFact, sameFact, owedFact, notesFact, oldNotesFact, balancerFact],
   ...[answerFact, secretAnswerFact, laterFact, conditionFact],
-  ...Object.values(actions).flatMap(action => action.facts ?? []),
+  ...Object.values(actions).flatMap(kind => kind.facts ?? []),
 ]
 
-/** Pages of the kinds of a person's own steps. */
 export const kinds: readonly KindPage[] = [
   ...Object.entries(actions).map(([name, { title, does, care }]) => {
     const when = 'The playbook has such an entry under `steps:`.'
@@ -110,14 +109,13 @@ const answers: readonly Model[] = [
   ...[answerOwed, answerRestart, answerBalancer, answerWrapped],
   ...[answerNetwork, answerPaths, answerTested],
   ...Object.values(actions).flatMap(({ answer }) => answer ?? []),
-  // Whatever a person wrote: last, and only as far as it goes.
+  // The fallback for user-written commands must come last.
   answerCommands,
 ]
 
-/** How the twin answers what own steps ask and do. */
 export const model: Model = (line, host, estate, within) => {
-  for (const answer of answers) {
-    const exit = answer(line, host, estate, within)
+  for (const simulate of answers) {
+    const exit = simulate(line, host, estate, within)
     if (exit !== undefined) return exit
   }
   return undefined

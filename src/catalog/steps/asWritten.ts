@@ -10,20 +10,20 @@ import { machineTypes } from './scope.ts'
 import { readerOf } from './words.ts'
 
 /**
- * What a step would run on a host that was not seen: all that is known, with the expressions that ask what the machine is left as they are.
- * For people to read and to carry out by hand; runbook itself never runs it.
+ * Returns the operations of a step for a host whose facts are unknown, with machine-dependent expressions left unevaluated. The
+ * result is only displayed, for manual use. runbook never runs it.
  */
 export function asWritten(
   action: ActionSpec,
   { host, slug, due, read: { scope } }: Site,
   language: Language,
 ): readonly Op[] {
-  const open = new Placeholders(askMachine(host))
-  const read = readerOf(open.over(language), scope)
+  const placeholders = new Placeholders(askMachine(host))
+  const read = readerOf(placeholders.over(language), scope)
   const unseen = Object.fromEntries(
-    Object.keys(machineTypes).map(name => [name, new SecretMark(open.mark(`machine.${name}`))]),
+    Object.keys(machineTypes).map(name => [name, new SecretMark(placeholders.mark(`machine.${name}`))]),
   )
-  const site: Site = {
+  const context: Site = {
     host,
     slug,
     ...(due && { due }),
@@ -31,24 +31,24 @@ export function asWritten(
       ...read,
       unseen,
       plain(value, path) {
-        const got = read.plain(value, path)
-        // Templates may print it and do nothing else with it, as with a secret.
-        return typeof got === 'string' && open.isMark(got) ? new SecretMark(got) : got
+        const result = read.plain(value, path)
+        // Treat the placeholder like a secret, so that templates can only print it.
+        return typeof result === 'string' && placeholders.isMark(result) ? new SecretMark(result) : result
       },
     },
   }
   const hasMode = 'mode' in action
-  return open.fill(opsOf(action, site)).map(op => {
-    // What stands for the machine passed for a secret, and files with secrets are for root alone.
-    const isOpen = 'write' in op && !hasMode && !JSON.stringify(op.content).includes('"secret":')
-    return isOpen ? { ...op, mode: '0644' } : op
+  return placeholders.fill(opsOf(action, context)).map(op => {
+    // Placeholders count as secrets, which makes a file's mode 0600. Restore 0644 unless the file has a real secret.
+    const isPublic = 'write' in op && !hasMode && !JSON.stringify(op.content).includes('"secret":')
+    return isPublic ? { ...op, mode: '0644' } : op
   })
 }
 
-function opsOf(action: ActionSpec, site: Site): readonly Op[] {
-  const { host, read } = site
+function opsOf(action: ActionSpec, context: Site): readonly Op[] {
+  const { host, read } = context
   try {
-    return deedOf(action, site, [action.kind]).run
+    return deedOf(action, context, [action.kind]).run
   } catch (error) {
     if (!(error instanceof Mistake || error instanceof Undecided)) throw error
   }
@@ -69,7 +69,7 @@ function opsOf(action: ActionSpec, site: Site): readonly Op[] {
   ]
 }
 
-/** Words in place of expressions, which pass for names, paths and texts until the ops are made. */
+/** Replaces undecidable expressions with tokens that are valid as names and paths, and restores the expressions afterwards. */
 class Placeholders {
   readonly #sources: { readonly pick: string; readonly fact: FactRef }[] = []
   readonly #machine: FactRef
@@ -128,7 +128,7 @@ class Placeholders {
     )
   }
 
-  /** As a late value a person is asked for it, beside what the host says. */
+  /** Turns placeholders into fact references, so that the printed runbook asks the operator for their values. */
   #value(value: Value): Value {
     if (typeof value === 'object') {
       if ('secret' in value && this.isMark(value.secret)) return this.#value(value.secret)
@@ -140,8 +140,8 @@ class Placeholders {
 }
 
 function joined(parts: readonly Value[]): Value {
-  const some = parts.flatMap(part => (typeof part === 'object' && 'join' in part ? part.join : [part]))
-  const filled = some.filter(part => part !== '')
-  const [only = ''] = filled
-  return filled.length <= 1 ? only : { join: filled }
+  const flattened = parts.flatMap(part => (typeof part === 'object' && 'join' in part ? part.join : [part]))
+  const nonEmpty = flattened.filter(part => part !== '')
+  const [only = ''] = nonEmpty
+  return nonEmpty.length <= 1 ? only : { join: nonEmpty }
 }

@@ -11,7 +11,7 @@ import { type FactValues, HostScopes } from './hostScopes.ts'
 import { Mistake, Undecided } from './mistake.ts'
 import { readerOf } from './words.ts'
 
-/** In characters. The output is part of what the plan is made from, and is for people to read. */
+/** Limit on a fact's output, which is stored in the plan and read by reviewers. */
 const LONGEST = 100_000
 const MOST_SAID = 200
 
@@ -27,7 +27,7 @@ function isLost({ code, timedOut }: Exit): boolean {
   return code === undefined || timedOut === true || code === 124
 }
 
-/** The output of a command under `facts`. It only reads, because the playbook says so by putting it there. */
+/** The output of a command under `facts:`. The playbook's author promises that the command is read-only. */
 export const answerFact: Fact<Answer> = {
   name: 'step.answer',
   subject: (_, host) => `what a command under 'facts' says on ${host}`,
@@ -35,17 +35,17 @@ export const answerFact: Fact<Answer> = {
     "What the playbook's own question prints, args {argv, format}: {value}; {exit, why} if it failed or printed something else than `format` says.",
   scope: 'cluster',
   probe,
-  parse(seen, args, masked = asItIs) {
-    const { code, stdout, stderr } = seen
-    if (code === undefined || isLost(seen)) return undefined
+  parse(result, args, masked = asItIs) {
+    const { code, stdout, stderr } = result
+    if (code === undefined || isLost(result)) return undefined
     if (code !== 0) {
-      const said = [stderr, stdout].map(text => text.trim()).find(text => text !== '') ?? 'no output'
-      const last = masked(said.split('\n').at(-1) ?? '').slice(0, MOST_SAID)
+      const output = [stderr, stdout].map(text => text.trim()).find(text => text !== '') ?? 'no output'
+      const last = masked(output.split('\n').at(-1) ?? '').slice(0, MOST_SAID)
       return { exit: code, why: `ended with ${code}: ${last}` }
     }
     if (stdout.length > LONGEST)
       return { exit: 0, why: `printed ${stdout.length} characters; ${LONGEST} at most` }
-    // Its value would stand in plans for all to read.
+    // Reject output that contains a secret, because fact values are stored in plans.
     if (masked(stdout) !== stdout) return { exit: 0, why: "printed a secret: add 'secret: true'" }
     const format = member(args, 'format')
     if (format === 'lines')
@@ -64,7 +64,7 @@ export const answerFact: Fact<Answer> = {
   },
 }
 
-/** The same for output that is secret. */
+/** The output of a command under `facts:` that is marked `secret: true`. */
 export const secretAnswerFact: Fact<{ readonly value: string }> = {
   name: 'step.secretAnswer',
   secret: true,
@@ -73,10 +73,10 @@ export const secretAnswerFact: Fact<{ readonly value: string }> = {
   scope: 'cluster',
   picks: { value: 'cat' },
   probe,
-  parse: seen => (seen.code === 0 && !isLost(seen) ? { value: seen.stdout.trim() } : undefined),
+  parse: result => (result.code === 0 && !isLost(result) ? { value: result.stdout.trim() } : undefined),
 }
 
-/** The CEL type of each answer. */
+/** Returns the CEL type of each fact under `facts:`. */
 export function factTypes({ facts = {} }: Topology): { readonly [name: string]: string } {
   const types = { text: 'string', lines: 'list<string>', json: 'dyn' }
   return Object.fromEntries(
@@ -88,28 +88,28 @@ export type Questions = ReadonlyMap<string, ReadonlyMap<HostName, FactRef | Mist
 
 const known = new WeakMap<Topology, Questions>()
 
-/** The question of each fact for each host, or why there is none. */
+/** Returns the query for each playbook fact and host, or the error that prevents the query. */
 export function questionsOf(topology: Topology): Questions {
   const before = known.get(topology)
   if (before !== undefined) return before
-  const { facts = {}, ...around } = topology
-  // No host has said anything when the first questions are put.
-  const scopes = new HostScopes(around, new Map())
+  const { facts = {}, ...withoutFacts } = topology
+  // The commands of facts are built before any host has answered, so the scopes have no facts.
+  const scopes = new HostScopes(withoutFacts, new Map())
   const language = languageAsking(
     factTypes(topology),
-    around.vars ?? {},
-    ...Object.values(around.hostVars ?? {}),
+    withoutFacts.vars ?? {},
+    ...Object.values(withoutFacts.hostVars ?? {}),
   )
   const made = new Map(
     Object.entries(facts).map(([name, spec]) => {
-      const asked = new Map<HostName, FactRef | Mistake>()
+      const byHost = new Map<HostName, FactRef | Mistake>()
       for (const host of Object.keys(topology.hosts)) {
         const on = spec.host ?? host
         if (topology.hosts[on] === undefined) continue
-        const first = asked.get(on)
-        asked.set(host, first ?? questionOf(name, spec, on, () => readerOf(language, scopes.of(on))))
+        const first = byHost.get(on)
+        byHost.set(host, first ?? questionOf(name, spec, on, () => readerOf(language, scopes.of(on))))
       }
-      return [name, asked] as const
+      return [name, byHost] as const
     }),
   )
   known.set(topology, made)
@@ -126,10 +126,10 @@ function questionOf(
   try {
     const { argv } = commandOf(spec, {}, { read: reader() }, [])
     const words = argv as readonly string[]
-    const { secret, format, after, default: otherwise } = spec
+    const { secret, format, after, default: defaultValue } = spec
     if (secret) return { fact: secretAnswerFact.name, host, args: { argv: words } }
     if (after === undefined) return { fact: answerFact.name, host, args: { argv: words, format } }
-    const args = { name, argv: words, format, ...(otherwise !== undefined && { default: otherwise }) }
+    const args = { name, argv: words, format, ...(defaultValue !== undefined && { default: defaultValue }) }
     return { fact: LATER_FACT, host, args }
   } catch (error) {
     if (error instanceof Undecided) {
@@ -142,25 +142,25 @@ function questionOf(
   }
 }
 
-/** What the playbook asks these hosts for its plan. Secret answers, and those that exist only after a step, are read just before use. */
+/** Returns the fact queries needed for planning. Secret facts and facts with `after` are read at run time instead. */
 export function askAnswers(topology: Topology, hosts: readonly HostName[]): readonly FactRef[] {
   if (topology.facts === undefined) return []
-  return [...questionsOf(topology).values()].flatMap(asked =>
+  return [...questionsOf(topology).values()].flatMap(byHost =>
     hosts.flatMap(host => {
-      const ref = asked.get(host)
+      const ref = byHost.get(host)
       return ref === undefined || ref instanceof Mistake || ref.fact !== answerFact.name ? [] : [ref]
     }),
   )
 }
 
-/** `facts` as the expressions for a host see it. What has no value is no error until a step uses it. */
+/** Returns the value of `facts` in a host's expressions. A failed fact becomes an error only when a step uses it. */
 export function answersOn(topology: Topology, host: HostName, facts: Facts): FactValues {
   if (topology.facts === undefined) return {}
   const values: { [name: string]: Data } = {}
   const failed = new Map<string, Error>()
-  for (const [name, asked] of questionsOf(topology)) {
-    const ref = asked.get(host)
-    // An unknown host is told where it is named.
+  for (const [name, byHost] of questionsOf(topology)) {
+    const ref = byHost.get(host)
+    // An unknown host name is reported by another rule.
     if (ref === undefined) continue
     const value = ref instanceof Mistake ? ref : valueOf(name, ref, topology.facts[name]?.default, facts)
     if (value instanceof Error) failed.set(name, value)
@@ -169,32 +169,31 @@ export function answersOn(topology: Topology, host: HostName, facts: Facts): Fac
   return { facts: values, failedFacts: failed }
 }
 
-function valueOf(name: string, ref: FactRef, otherwise: Json | undefined, facts: Facts): Data | Error {
+function valueOf(name: string, ref: FactRef, defaultValue: Json | undefined, facts: Facts): Data | Error {
   if (ref.fact === secretAnswerFact.name) return new SecretMark(`facts.${name}`, { fact: ref, pick: 'value' })
   if (ref.fact === LATER_FACT) return new SecretMark(`facts.${name}`, { fact: ref, pick: `facts.${name}` })
   const answer = answerTo<Answer>(ref, facts) ?? undefined
   if (answer === undefined) return new Undecided(`'facts.${name}' is told by ${ref.host}`, ref)
   if ('value' in answer) return answer.value
-  if (answer.exit !== 0 && otherwise !== undefined) return otherwise
+  if (answer.exit !== 0 && defaultValue !== undefined) return defaultValue
   const message = `'${showCommand(probe(ref.args))}' ${answer.why.replace(/^(ended with \d+|printed[^:]*)/, `$1 on ${ref.host}`)}`
   const help =
     answer.exit === 0 ? undefined : "give the fact a 'default', or see to it that the command works"
   return new Mistake('RB0920', [], message, help, ['facts', name])
 }
 
-/** What is wrong with the questions as written. */
 export function factMistakes(topology: Topology): readonly Mistake[] {
-  const asked = [...questionsOf(topology).values()].flatMap(
-    byHost => [...byHost.values()].find(one => one instanceof Mistake) ?? [],
+  const commandErrors = [...questionsOf(topology).values()].flatMap(
+    byHost => [...byHost.values()].find(query => query instanceof Mistake) ?? [],
   )
   return [
-    ...asked,
+    ...commandErrors,
     ...Object.entries(topology.facts ?? {}).flatMap(([name, spec]) => shapeMistakes(name, spec)),
   ]
 }
 
 function shapeMistakes(name: string, spec: FactSpec): readonly Mistake[] {
-  const { secret, format, after, default: otherwise } = spec
+  const { secret, format, after, default: defaultValue } = spec
   const path = ['facts', name]
   if (after !== undefined && format === 'lines')
     return [
@@ -206,17 +205,17 @@ function shapeMistakes(name: string, spec: FactSpec): readonly Mistake[] {
       ),
     ]
   if (secret) {
-    const key = otherwise !== undefined ? 'default' : format !== 'text' ? 'format' : undefined
+    const key = defaultValue !== undefined ? 'default' : format !== 'text' ? 'format' : undefined
     const message = `a secret fact has no '${key ?? ''}'`
     const help = 'it is read just before use, and is a text'
     return key === undefined ? [] : [new Mistake('RB0903', [...path, key], message, help)]
   }
-  if (otherwise === undefined || format === 'json') return []
+  if (defaultValue === undefined || format === 'json') return []
   const isText = (value: Json): boolean => typeof value === 'string'
-  const isRight = format === 'text' ? isText(otherwise) : Array.isArray(otherwise) && otherwise.every(isText)
-  if (isRight) return []
+  const matchesFormat = format === 'text' ? isText(defaultValue) : Array.isArray(defaultValue) && defaultValue.every(isText)
+  if (matchesFormat) return []
   const wanted = format === 'text' ? 'a text' : 'a list of texts'
-  const message = `the default of '${name}' is ${kindOf(otherwise)}, and ${wanted} is wanted`
+  const message = `the default of '${name}' is ${kindOf(defaultValue)}, and ${wanted} is wanted`
   return [
     new Mistake('RB0907', [...path, 'default'], message, format === 'text' ? 'put it in quotes' : 'as in []'),
   ]

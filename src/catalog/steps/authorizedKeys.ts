@@ -9,8 +9,9 @@ import { pretended } from './pretend.ts'
 const NAME = 'runbook-step-keys'
 
 /**
- * Words: look or set, a user, lines of its authorized_keys. A line takes the place of those with the same key, and others stay. The file is read
- * and written as that user, who may have made a link of any part of its path. awk ends with 10 where nothing changes.
+ * Checks or updates a user's authorized_keys. Arguments: `look` or `set`, user, key lines. A line replaces lines with the same
+ * key. The script runs as that user, because the user could turn any part of the path into a symlink. awk exits with 10 if
+ * nothing changes.
  */
 const KEYS = `how=$1 name=$2 keys=$3
 user=$(getent passwd "$name")
@@ -44,7 +45,6 @@ set0 | set10)
 *) exit 3 ;;
 esac`
 
-/** Whether these keys may log in as a user. */
 export const keysFact: Fact<'same' | 'other'> = {
   name: 'step.keys',
   about:
@@ -52,22 +52,22 @@ export const keysFact: Fact<'same' | 'other'> = {
   scope: 'host',
   probe: args => ({ argv: ['sh', '-c', KEYS, NAME, 'look', textArg(args, 'name'), textArg(args, 'keys')] }),
   parse({ code, stdout }) {
-    const said = stdout.trim()
+    const output = stdout.trim()
     if (code !== 0) return undefined
-    return said === 'none' ? null : said === 'same' || said === 'other' ? said : undefined
+    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
   },
 }
 
-/** @throws Mistake unless each is a public key, as its file has it */
+/** Returns the check and the operation that install SSH keys for a user. @throws StepError if a line is not a public key */
 export function authorizedKeys(
   host: string,
   name: string,
   lines: readonly string[],
   at: Mistake['path'],
 ): { readonly check: Check; readonly op: Op } {
-  const trimmed = lines.map(one => one.trim())
-  for (const [i, one] of trimmed.entries())
-    if (!/^(\S.* )?[a-z][a-z0-9@.-]+ AAAA[A-Za-z0-9+/=]+( [^\r\n]*)?$/.test(one))
+  const trimmed = lines.map(entry => entry.trim())
+  for (const [i, entry] of trimmed.entries())
+    if (!/^(\S.* )?[a-z][a-z0-9@.-]+ AAAA[A-Za-z0-9+/=]+( [^\r\n]*)?$/.test(entry))
       throw new Mistake(
         'RB0907',
         [...at, i],
@@ -81,20 +81,19 @@ export function authorizedKeys(
   }
 }
 
-/** Keys on the twin. */
 export const answerKeys: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   if (script?.name !== NAME) return undefined
-  const [how, name = '', keys = ''] = script.words
+  const [operation, name = '', keys = ''] = script.words
   const user = pretended(estate, host).users[name]
   if (user === undefined) return exit(0, 'none\n')
   const files = estate.hosts[host]?.files ?? {}
   const path = `${user.home}/.ssh/authorized_keys`
-  const lines = (files[path]?.content ?? '').split('\n').filter(one => one !== '')
-  const keyOf = (words: string): string => /AAAA\S+/.exec(words)?.[0] ?? ''
+  const lines = (files[path]?.content ?? '').split('\n').filter(entry => entry !== '')
+  const keyOf = (entry: string): string => /AAAA\S+/.exec(entry)?.[0] ?? ''
   const wanted = keys.split('\n')
-  if (how === 'look') return exit(0, wanted.every(one => lines.includes(one)) ? 'same\n' : 'other\n')
-  const others = lines.filter(one => !wanted.some(other => keyOf(other) === keyOf(one)))
-  files[path] = { content: [...others, ...wanted].map(one => `${one}\n`).join(''), mode: '0600' }
+  if (operation === 'look') return exit(0, wanted.every(entry => lines.includes(entry)) ? 'same\n' : 'other\n')
+  const others = lines.filter(entry => !wanted.some(other => keyOf(other) === keyOf(entry)))
+  files[path] = { content: [...others, ...wanted].map(entry => `${entry}\n`).join(''), mode: '0600' }
   return exit(0)
 }

@@ -6,7 +6,7 @@ import { textArg } from '../os/text.ts'
 import { scriptOf } from './action.ts'
 import { pretend, pretended } from './pretend.ts'
 
-/** A host's place in a backend of an HAProxy that somebody set up: its server there has the host's name or address. */
+/** A host in a backend of an HAProxy that runbook does not manage. The server is matched by name or address. */
 export interface Member {
   readonly backend: string
   readonly server: HostName
@@ -14,8 +14,9 @@ export interface Member {
 }
 
 /**
- * Words: BACKEND SERVER ADDRESS. Servers by name or address, and the sockets of ours, Debian's and Red Hat's packages. Columns of `show servers
- * state` are in HAProxy's management guide: 4 name, 5 address, 6 operational state (2: up), 7 administrative state (0: none).
+ * Finds the matching servers. Arguments: backend, server, address. Tries the admin sockets of runbook, Debian and Red Hat.
+ * Columns of `show servers state` [HAProxy management guide]: 4 name, 5 address, 6 operational state (2 is up), 7
+ * administrative state (0 is none).
  */
 const SERVERS = `for sock in /var/lib/haproxy/runbook.sock /run/haproxy/admin.sock /var/lib/haproxy/stats; do [ ! -S "$sock" ] || break; done
 command -v socat >/dev/null || { echo 'socat is not installed on this host' >&2; exit 3; }
@@ -26,7 +27,10 @@ const LOOK = `${SERVERS}
 printf '%s\\n' "$servers" end`
 const LOOK_NAME = 'runbook-step-balancer'
 
-/** Words: drain|ready BACKEND SERVER ADDRESS. A drained server gets time to end what it has in hand. HAProxy answers an empty line when all is well. */
+/**
+ * Drains or enables a server. Arguments: `drain` or `ready`, backend, server, address. Draining waits up to 30 s for open
+ * sessions. HAProxy replies with an empty line on success.
+ */
 const TURN = `state=$1
 shift
 ${SERVERS}
@@ -68,7 +72,7 @@ export const balancerFact: Fact<{ readonly out: boolean; readonly up: boolean }>
   },
 }
 
-/** HAProxy on this host does not send to the member, or does and finds it well. */
+/** Returns a check that the HAProxy on host `on` reports the member as drained (`out`) or healthy (`up`). */
 export function sendsTo(on: HostName, member: Member, is: { readonly [state: string]: boolean }): Check {
   return { fact: balancerFact.name, host: on, args: { ...member }, is }
 }
@@ -81,7 +85,7 @@ export function turn(on: HostName, state: 'drain' | 'ready', { backend, server, 
   }
 }
 
-/** The twin's balancer knows every server, and keeps those that are out. */
+/** Simulates an HAProxy that knows every server and remembers which ones are drained. */
 export const answerBalancer: Model = (line, host, estate) => {
   const script = scriptOf(line)
   if (script?.name === LOOK_NAME) {
@@ -91,8 +95,8 @@ export const answerBalancer: Model = (line, host, estate) => {
   }
   if (script?.name !== TURN_NAME) return undefined
   const [state, backend = '', server = ''] = script.words
-  const kept = pretend(estate, host)
-  const others = (kept.drained ?? []).filter(one => one !== `${backend}/${server}`)
-  kept.drained = state === 'drain' ? [...others, `${backend}/${server}`].sort() : others
+  const simulated = pretend(estate, host)
+  const others = (simulated.drained ?? []).filter(entry => entry !== `${backend}/${server}`)
+  simulated.drained = state === 'drain' ? [...others, `${backend}/${server}`].sort() : others
   return exit(0)
 }

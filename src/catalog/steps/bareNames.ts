@@ -5,16 +5,16 @@ import { Mistake } from './mistake.ts'
 import { hostTypes, machineTypes } from './scope.ts'
 import { type Piece, piecesOf } from './words.ts'
 
-/** `{{ port }}`, and the expression that is meant by it: `vars.port`. */
+/** A reference written without `$`, such as `{{ port }}`, and the expression that was probably intended, `vars.port`. */
 interface Bare {
   readonly words: string
   readonly meant: string
 }
 
-/** The expression for a name as other tools write it. Undefined: the playbook has no such name. */
+/** Returns the expression for an Ansible-style name, or undefined if the playbook has no such name. */
 type Meaning = (name: string) => string | undefined
 
-/** What names mean where a step stands. Those that only another program knows mean nothing. */
+/** Returns a resolver for the names that are in scope at a step. */
 export function meaningAt({ spec, groups }: Entry, topology: Topology): Meaning {
   const used = groups.findLast(({ uses }) => uses !== undefined)?.uses
   const vars = used === undefined ? varsOf(topology) : [used.vars]
@@ -25,7 +25,7 @@ export function meaningAt({ spec, groups }: Entry, topology: Topology): Meaning 
     machine: [machineTypes],
     facts: used === undefined ? [topology.facts ?? {}] : [],
   }
-  const has = (all: readonly object[] = [], name = ''): boolean => all.some(one => Object.hasOwn(one, name))
+  const has = (all: readonly object[] = [], name = ''): boolean => all.some(values => Object.hasOwn(values, name))
   return name => {
     const [first = '', second] = name.split('.')
     if (first === 'item' && isLooped) return name
@@ -34,19 +34,19 @@ export function meaningAt({ spec, groups }: Entry, topology: Topology): Meaning 
   }
 }
 
-/** The first name in a text that looks like an expression and is none. */
-export function bareIn(text: string, meaning: Meaning): Bare | undefined {
+/** Finds the first `{{ name }}` that refers to a playbook value but lacks the leading `$`. */
+export function bareIn(text: string, resolveName: Meaning): Bare | undefined {
   for (const piece of text.includes('{{') ? piecesIn(text) : []) {
     if (typeof piece !== 'string') continue
     for (const [words, name = ''] of piece.matchAll(/\{\{ *([A-Za-z_]\w*(?:\.\w+)*) *\}\}/g)) {
-      const meant = meaning(name)
+      const meant = resolveName(name)
       if (meant !== undefined) return { words, meant }
     }
   }
   return undefined
 }
 
-/** None where an expression does not end, which is told elsewhere. */
+/** Returns no pieces if an expression is unterminated. Another rule reports that error. */
 function piecesIn(text: string): readonly Piece[] {
   try {
     return piecesOf(text, [])

@@ -1,10 +1,7 @@
 import type { Step, StepId } from '../../plan/step.ts'
 import type { MadeSteps } from './make.ts'
 
-/**
- * A step without effect between many steps and many others that wait for all of them: right before or right after an own step.
- * @param needs what it waits for
- */
+/** Creates a step that only waits for `needs`. Many later steps can depend on it instead of on every earlier step. */
 export function barrier(
   side: 'before' | 'after',
   { spec, slug, steps }: MadeSteps,

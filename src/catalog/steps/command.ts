@@ -13,12 +13,12 @@ import { wantedFact } from './reboot.ts'
 import { commandTells } from './tells.ts'
 import { upgradesFact, versionsFact } from './upgrade.ts'
 
-/** Longer output is cut: a goal's answer is to be read by people too. */
+/** Longer output is truncated, because it is shown in plans and reports. */
 const OUTPUT_MAX = 2_000
 
 /**
- * What a command of the playbook's says that only looks: `{exit}`, and `{exit, output}` where args name an `output` (without
- * white space at its ends). The command is taken to be read-only because the playbook says so by putting it there.
+ * The exit code of a playbook's check command, plus its trimmed output if the check expects one. The playbook's author promises
+ * that the command is read-only.
  */
 export const commandFact: Fact = {
   name: 'step.command',
@@ -35,33 +35,33 @@ export const commandFact: Fact = {
       ...(isObject(env) && { env: env as unknown as { readonly [name: string]: Value } }),
     }
   },
-  parse(seen: Exit, args, masked = asItIs) {
-    if (seen.code === undefined || seen.timedOut || seen.code === 124) return undefined
+  parse(result: Exit, args, masked = asItIs) {
+    if (result.code === undefined || result.timedOut || result.code === 124) return undefined
     const wanted = member(args, 'output')
-    const said = seen.stdout.trim()
-    // What is wanted stands in the playbook for all to read, also where it looks like a secret.
+    const said = result.stdout.trim()
+    // The expected output is already public in the playbook, so it needs no masking.
     const output = said === wanted ? said : masked(said).slice(0, OUTPUT_MAX)
-    return { exit: seen.code, ...(wanted !== undefined && { output }) }
+    return { exit: result.code, ...(wanted !== undefined && { output }) }
   },
   shellCheck: commandTells,
 }
 
-/** A command of the person's own. Without goal, creates and unless nobody can tell whether it is needed. @throws Mistake, Undecided */
-function commandDeed(spec: CommandSpec, site: Site, at: Mistake['path']): Deed {
-  const { host, read, due } = site
+/** Without `goal`, `creates`, `unless` or `onChange`, the command runs on every apply. */
+function commandDeed(spec: CommandSpec, context: Site, at: Mistake['path']): Deed {
+  const { host, read, due } = context
   const env = Object.fromEntries(
     Object.entries(spec.env ?? {}).map(([name, words]) => [name, read.value(words, [...at, 'env', name])]),
   )
-  const bad = Object.keys(env).find(name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name) || name.startsWith('rb_'))
-  if (bad !== undefined) {
+  const invalidName = Object.keys(env).find(name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name) || name.startsWith('rb_'))
+  if (invalidName !== undefined) {
     const help = "letters, digits and _, and not beginning with 'rb_'"
-    throw new Mistake('RB0907', [...at, 'env', bad], `'${bad}' cannot be a variable of the environment`, help)
+    throw new Mistake('RB0907', [...at, 'env', invalidName], `'${invalidName}' cannot be a variable of the environment`, help)
   }
   const user =
     spec.user === undefined ? undefined : accountName(read.text(spec.user, [...at, 'user']), [...at, 'user'])
   const goal: Check[] = []
-  if (spec.goal !== undefined) goal.push(lookIs(spec.goal, env, site, [...at, 'goal'], user))
-  if (spec.unless !== undefined) goal.push(lookIs(spec.unless, env, site, [...at, 'unless'], user))
+  if (spec.goal !== undefined) goal.push(lookIs(spec.goal, env, context, [...at, 'goal'], user))
+  if (spec.unless !== undefined) goal.push(lookIs(spec.unless, env, context, [...at, 'unless'], user))
   if (spec.creates !== undefined) {
     const here = [...at, 'creates']
     goal.push({
@@ -72,27 +72,27 @@ function commandDeed(spec: CommandSpec, site: Site, at: Mistake['path']): Deed {
     })
   }
   const stdin = spec.stdin === undefined ? undefined : read.value(spec.stdin, [...at, 'stdin'])
-  const { argv, ...line } = commandOf(spec, env, site, at, user)
+  const { argv, ...line } = commandOf(spec, env, context, at, user)
   const exec: Command = {
     argv: spec.exits === undefined ? argv : withExits(argv, spec.exits),
     ...line,
     ...(stdin !== undefined && { stdin }),
   }
   const { timeoutSeconds } = spec
-  const undo = spec.undo && commandOf(spec.undo, env, site, [...at, 'undo'], user)
+  const undo = spec.undo && commandOf(spec.undo, env, context, [...at, 'undo'], user)
   const takes = { p50Seconds: Math.min(5, timeoutSeconds), p90Seconds: Math.min(60, timeoutSeconds) }
   if (due !== undefined) {
-    const settled = due.on.map(one => nothingOwed(one, due.step))
-    const doing = (command: Command): readonly Op[] => [
+    const settled = due.on.map(noteHost => nothingOwed(noteHost, due.step))
+    const runAndClearNotes = (command: Command): readonly Op[] => [
       { exec: once(command, due.step), timeoutSeconds },
-      ...due.on.filter(one => one !== host).map(one => forget(one, due.step)),
+      ...due.on.filter(noteHost => noteHost !== host).map(noteHost => forget(noteHost, due.step)),
     ]
     return {
       goal: [...goal, ...settled],
-      run: doing(exec),
+      run: runAndClearNotes(exec),
       withinSeconds: 10,
       takes,
-      undo: { goal: settled, run: doing(undo ?? exec), withinSeconds: 10 },
+      undo: { goal: settled, run: runAndClearNotes(undo ?? exec), withinSeconds: 10 },
     }
   }
   return {
@@ -107,12 +107,12 @@ function commandDeed(spec: CommandSpec, site: Site, at: Mistake['path']): Deed {
 
 const UPGRADE_COMMAND = /\b(?:upgrade|autoremove)\b|\b(?:yum|dnf)\b.*\bupdate\b/
 
-/** Returns undefined for a script or a program of the site's own: its text says nothing about what it changes. */
-function touchedByCommand(deed: Deed): Touches | undefined {
-  const complex = commandsOf(deed).filter(({ argv }) => plainPaths(argv) === undefined)
+/** Returns undefined (may change anything) for a script or custom program, whose effects cannot be read from the command line. */
+function touchedByCommand(draft: Deed): Touches | undefined {
+  const complex = commandsOf(draft).filter(({ argv }) => plainPaths(argv) === undefined)
   if (complex.length === 0) return { commands: true }
   if (complex.some(({ argv }) => runsForeign(argv))) return undefined
-  const upgrades = complex.some(one => UPGRADE_COMMAND.test(textOf(one)))
+  const upgrades = complex.some(complexCommand => UPGRADE_COMMAND.test(textOf(complexCommand)))
   return {
     commands: true,
     programs: { spare: [] },
@@ -120,19 +120,19 @@ function touchedByCommand(deed: Deed): Touches | undefined {
   }
 }
 
-/** A look that must end well, with the output it names if it names one. */
+/** Returns a check that the command exits with 0 and, if `output` is given, prints that output. */
 export function lookIs(
-  look: LookSpec,
+  check: LookSpec,
   env: { readonly [name: string]: Value },
-  site: Site,
+  context: Site,
   at: Mistake['path'],
   user?: string,
 ): Check {
-  const output = look.output === undefined ? undefined : site.read.text(look.output, [...at, 'output']).trim()
-  const { argv } = commandOf(look, {}, site, at, user)
+  const output = check.output === undefined ? undefined : context.read.text(check.output, [...at, 'output']).trim()
+  const { argv } = commandOf(check, {}, context, at, user)
   return {
     fact: commandFact.name,
-    host: site.host,
+    host: context.host,
     args: {
       argv: argv as readonly string[],
       ...(Object.keys(env).length > 0 && { env: env as unknown as Json }),
@@ -142,7 +142,7 @@ export function lookIs(
   }
 }
 
-/** @param user who is to run it, unless it is the one who is logged in. @throws Mistake */
+/** Builds a command from `argv` or `shell`, optionally run as another user. @throws StepError */
 export function commandOf(
   line: CommandLine,
   env: { readonly [name: string]: Value },

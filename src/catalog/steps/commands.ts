@@ -4,15 +4,15 @@ import { osOf } from '../os/bareHost.ts'
 import type { Answer } from './action.ts'
 
 /**
- * Commands of the person's own on the twin: the handful that small steps are made of, as words or as a line for sh that does one
- * thing after another (`&&`, `;`, `> FILE`, `>> FILE`). Anything else is not modelled, and is said to be so.
+ * Simulates a few common programs in user-written commands, including `&&`, `;`, `>` and `>>` in a shell line. Returns
+ * undefined for anything else.
  */
 export const answerCommands: Answer = ({ argv, env, stdin }, host, estate) => {
   const [program, ...words] = argv
   const files = estate.hosts[host]?.files ?? {}
   const exists = (path: string): boolean => files[path] !== undefined || files[`${path}/`] !== undefined
 
-  const simple = (name: string | undefined, rest: readonly string[]): Exit | undefined => {
+  const runProgram = (name: string | undefined, rest: readonly string[]): Exit | undefined => {
     const last = rest.at(-1) ?? ''
     switch (name) {
       case 'true':
@@ -57,27 +57,27 @@ export const answerCommands: Answer = ({ argv, env, stdin }, host, estate) => {
     }
   }
 
-  if (program !== 'sh' || words[0] !== '-c' || words.length !== 2) return simple(program, words)
+  if (program !== 'sh' || words[0] !== '-c' || words.length !== 2) return runProgram(program, words)
   let output = ''
   for (const part of (words[1] ?? '')
     .split(/&&|;|\n/)
-    .map(one => one.trim())
-    .filter(one => one !== '')) {
-    const [, text = '', sign, target = ''] = /^([^<>|`()]*?)\s*(?:(>>?)\s*(\S+))?$/.exec(part) ?? []
+    .map(part => part.trim())
+    .filter(part => part !== '')) {
+    const [, text = '', redirect, target = ''] = /^([^<>|`()]*?)\s*(?:(>>?)\s*(\S+))?$/.exec(part) ?? []
     const [name, ...rest] = wordsOf(text, env)
-    const done = simple(name, rest)
-    if (done === undefined) return undefined
-    if (sign === undefined) output += done.stdout
+    const result = runProgram(name, rest)
+    if (result === undefined) return undefined
+    if (redirect === undefined) output += result.stdout
     else {
-      const before = sign === '>>' ? (files[target]?.content ?? '') : ''
-      files[target] = { content: before + done.stdout, mode: files[target]?.mode ?? '0644' }
+      const before = redirect === '>>' ? (files[target]?.content ?? '') : ''
+      files[target] = { content: before + result.stdout, mode: files[target]?.mode ?? '0644' }
     }
-    if (done.code !== 0) return { ...done, stdout: output }
+    if (result.code !== 0) return { ...result, stdout: output }
   }
   return exit(0, output)
 }
 
-/** Words of a simple line: quotes are taken off, `$NAME` and `"$NAME"` are looked up. */
+/** Splits a simple shell command into words, removes quotes and expands `$NAME`. */
 function wordsOf(text: string, env: { readonly [name: string]: string }): readonly string[] {
   return [...text.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g)].map(([, single, double, bare]) => {
     if (single !== undefined) return single

@@ -14,7 +14,7 @@ function isLateValue(value: unknown): value is LateValue {
   return typeof pick === 'string' && fact?.fact === LATER_FACT
 }
 
-/** JSON in which what is known only later is filled in just before use. */
+/** Serializes JSON into a value whose late references are filled in at run time. */
 function filledIn(args: Json): Value {
   const late: LateValue[] = []
   const text = JSON.stringify(args, (_, value: unknown) =>
@@ -24,7 +24,10 @@ function filledIn(args: Json): Value {
   return { join: join.filter(part => part !== undefined) }
 }
 
-/** Whether conditions hold that ask what is known only after a step. The host hands back what they read, and we work them out. */
+/**
+ * Evaluates `when` conditions that use facts with `after`. The host only echoes the resolved inputs, and the controller
+ * evaluates the conditions.
+ */
 export const conditionFact: Fact = {
   name: CONDITION_FACT,
   subject: (_, host) => `whether a step is wanted on ${host}`,
@@ -34,25 +37,25 @@ export const conditionFact: Fact = {
   probe: args => ({ argv: ['cat'], stdin: filledIn(member(args, 'all') ?? []) }),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
-    const all = JSON.parse(stdout) as readonly Later[]
-    return all.every(({ when, seen }) => {
-      const nothing = { host: { port: 0 }, machine: {}, vars: {}, facts: {}, hosts: [], roles: {} }
-      const holds = looseLanguage().looped.evaluate(when, { ...nothing, ...seen } as unknown as Scope)
+    const conditions = JSON.parse(stdout) as readonly Later[]
+    return conditions.every(({ when, seen }) => {
+      const emptyScope = { host: { port: 0 }, machine: {}, vars: {}, facts: {}, hosts: [], roles: {} }
+      const holds = looseLanguage().looped.evaluate(when, { ...emptyScope, ...seen } as unknown as Scope)
       if (typeof holds !== 'boolean') throw new Error(`'${when}' gives neither true nor false`)
       return holds
     })
   },
 }
 
-/** The same step, which is wanted only where these conditions turn out to hold. */
-export function onlyIf(step: Step, all: readonly Later[]): Step {
+/** Returns a copy of the step that runs only if all conditions hold at run time. */
+export function onlyIf(step: Step, conditions: readonly Later[]): Step {
   const { host } = step
-  const condition = all.map(({ when }) => when).join(' && ')
-  const [ask] = all.flatMap(({ seen }) => questionsIn(seen))
+  const condition = conditions.map(({ when }) => when).join(' && ')
+  const [firstQuery] = conditions.flatMap(({ seen }) => questionsIn(seen))
   return {
     ...step,
-    onlyFor: [{ fact: conditionFact.name, host, args: { all }, is: false }],
-    ...(ask !== undefined && { given: { condition, ask } }),
+    onlyFor: [{ fact: conditionFact.name, host, args: { all: conditions }, is: false }],
+    ...(firstQuery !== undefined && { given: { condition, ask: firstQuery } }),
   }
 }
 

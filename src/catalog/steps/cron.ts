@@ -9,11 +9,11 @@ interface Field {
   readonly name: string
   readonly from: number
   readonly to: number
-  /** Of the numbers from `from` on. */
+  /** Names for the values, starting at `from`. */
   readonly words?: readonly string[]
 }
 
-/** What stands in a schedule, in this order [man 5 crontab]. */
+/** The five fields of a cron schedule, in order [man 5 crontab]. */
 const fields: readonly Field[] = [
   { name: 'minute', from: 0, to: 59 },
   { name: 'hour', from: 0, to: 23 },
@@ -27,30 +27,30 @@ const fields: readonly Field[] = [
   { name: 'weekday', from: 0, to: 7, words: ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'] },
 ]
 
-/** NaN for what is none. */
+/** Parses a number or a name such as `jan`. Returns NaN for anything else. */
 function numberOf(text: string, { from, words = [] }: Field): number {
-  const at = words.indexOf(text.toLowerCase())
-  if (at >= 0) return from + at
+  const index = words.indexOf(text.toLowerCase())
+  if (index >= 0) return from + index
   return /^\d+$/.test(text) ? Number(text) : Number.NaN
 }
 
-/** Whether one item of a list is '*' or a range, with a step or without, or a number. */
+/** True if the item is a number, a range or `*`, each with an optional step. */
 function isItem(item: string, field: Field): boolean {
   const { from, to } = field
   const [, range = '', step] = /^([^/]+)(?:\/(\d+))?$/.exec(item) ?? []
   if (step !== undefined && Number(step) < 1) return false
   if (range === '*') return true
   const [first = Number.NaN, last, ...more] = range.split('-').map(end => numberOf(end, field))
-  // Not every cron knows '5/10', which is '5-59/10'.
+  // A single value. Some cron versions also read '5/10' as '5-59/10'.
   if (last === undefined) return first >= from && first <= to
   return more.length === 0 && from <= first && first <= last && last <= to
 }
 
-/** @throws Mistake for what cron would not take, or take for something else */
+/** @throws StepError if cron would reject or misread the schedule */
 function checkSchedule(schedule: string, at: Mistake['path']): void {
   if (SHORTHAND.test(schedule)) return
-  const given = schedule.split(' ')
-  if (given.length !== fields.length)
+  const texts = schedule.split(' ')
+  if (texts.length !== fields.length)
     throw new Mistake(
       'RB0907',
       at,
@@ -59,13 +59,13 @@ function checkSchedule(schedule: string, at: Mistake['path']): void {
     )
   for (const [i, field] of fields.entries()) {
     const { name, from, to, words } = field
-    const one = given[i] ?? ''
-    if (one.split(',').every(item => isItem(item, field))) continue
+    const text = texts[i] ?? ''
+    if (text.split(',').every(item => isItem(item, field))) continue
     const names = words === undefined ? '' : ` or ${words.join(', ')}`
     throw new Mistake(
       'RB0907',
       at,
-      `the ${name} is '${one}', and may be ${from}-${to}${names}`,
+      `the ${name} is '${text}', and may be ${from}-${to}${names}`,
       "or '*', a list as '1,5', a range upwards as '1-5', and steps as '*/5' or '1-10/5'",
     )
   }
@@ -79,7 +79,6 @@ function escapePercent(command: string): string {
   return command.replaceAll(/\\.|%/g, found => (found === '%' ? String.raw`\%` : found))
 }
 
-/** A command that cron runs, in a file of its own. @throws Mistake */
 function cronDeed(spec: CronSpec, { host, read }: Site, at: Mistake['path']): Deed {
   const name = read.text(spec.name, [...at, 'name'])
   if (!/^[A-Za-z0-9_-]+$/.test(name))

@@ -6,18 +6,18 @@ interface Secret {
   readonly value: Value
 }
 
-/** Answers a question of the playbook's that can only be asked after a step (`after`). */
+/** Name of the fact that reads a playbook fact with `after`. */
 export const LATER_FACT = 'step.later'
-/** Works out a condition that asks one. */
+/** Name of the fact that evaluates a condition at run time. */
 export const CONDITION_FACT = 'step.condition'
 
 /**
- * What `secret("env:NAME")`, a secret fact and one that is known only later give: a reference, which no operator takes and no text can be
- * made of.
+ * A reference to a value that is unavailable during planning: a secret, a secret fact, or a fact with `after`. Expressions can
+ * pass it on but cannot compute with it.
  */
 export class SecretMark implements Secret {
   readonly reference: string
-  /** What stands in the plan for it. */
+  /** The reference as it is stored in the plan. */
   readonly value: Value
   constructor(reference: string, value: Value = { secret: reference }) {
     this.reference = reference
@@ -25,7 +25,7 @@ export class SecretMark implements Secret {
   }
 }
 
-/** What an expression may give, and what a value under `vars` may be. */
+/** The result of an expression, or a value under `vars`. */
 export type Data =
   | null
   | boolean
@@ -45,11 +45,11 @@ export function isSecret(value: Data): value is Secret {
   return value instanceof SecretMark
 }
 
-/** Known only later, and no secret: everybody may see it then. */
+/** True if the value depends on a fact with `after` and contains no secret. */
 export function isLater(value: Value): boolean {
   if (typeof value === 'string') return false
   if ('join' in value)
-    return value.join.some(isLater) && value.join.every(one => typeof one === 'string' || isLater(one))
+    return value.join.some(isLater) && value.join.every(part => typeof part === 'string' || isLater(part))
   return 'fact' in value && value.fact.fact === LATER_FACT
 }
 
@@ -57,7 +57,7 @@ export function isList(value: Data): value is readonly Data[] {
   return Array.isArray(value)
 }
 
-/** What it is, for a message: 'a list'. */
+/** Describes the type of a value for an error message, such as 'a list'. */
 export function kindOf(value: Data): string {
   if (value === null) return 'empty'
   if (isSecret(value)) return isLater(value.value) ? 'known only later' : 'a secret'
@@ -65,7 +65,7 @@ export function kindOf(value: Data): string {
   return { string: 'a text', number: 'a number', boolean: 'a truth value' }[typeof value as 'string']
 }
 
-/** The CEL type of a value. Texts with `${{ }}` are not known yet. */
+/** Returns the CEL type of a value. A string that starts with `${{` is `dyn`, because it is not evaluated yet. */
 export function typeOfData(value: Data): string {
   if (typeof value === 'string') return value.startsWith('${{') ? 'dyn' : 'string'
   if (typeof value === 'boolean') return 'bool'
@@ -76,35 +76,32 @@ export function typeOfData(value: Data): string {
   return `list<${common(value.map(typeOfData))}>`
 }
 
-/** The type that all of these have, or any. */
+/** Returns the type that all items share, or `dyn` if they differ. */
 export function common(types: readonly string[]): string {
   const [first = 'dyn', ...others] = new Set(types)
   return others.length === 0 ? first : 'dyn'
 }
 
-/** What maps and lists were before CEL had them: an expression that hands one on gives the same one. */
+/** Maps converted lists and maps back to their originals, so that passing one through an expression keeps its identity. */
 const before = new WeakMap<object, readonly Data[] | Named>()
 
 const converted = new WeakMap<object, object>()
 
-/** A value as CEL's own types: a whole number of JavaScript would be a double there. */
+/** Converts a value for CEL. Integers become BigInt, because CEL treats a JavaScript number as a double. */
 export function toCel(value: Data): unknown {
   if (typeof value === 'number') return Number.isInteger(value) ? BigInt(value) : value
   if (typeof value !== 'object' || value === null || isSecret(value)) return value
-  const known = converted.get(value)
-  if (known !== undefined) return known
-  const made = isList(value)
+  const existing = converted.get(value)
+  if (existing !== undefined) return existing
+  const celValue = isList(value)
     ? value.map(toCel)
-    : Object.fromEntries(Object.entries(value).map(([name, one]) => [name, toCel(one)]))
-  before.set(made, value)
-  converted.set(value, made)
-  return made
+    : Object.fromEntries(Object.entries(value).map(([name, item]) => [name, toCel(item)]))
+  before.set(celValue, value)
+  converted.set(value, celValue)
+  return celValue
 }
 
-/**
- * A value of CEL as JSON would have it: whole numbers come as BigInt.
- * @throws Mistake for what is no text, number, truth value, list or map
- */
+/** Converts a CEL result to plain data. @throws StepError if the result has no JSON equivalent */
 export function fromCel(value: unknown, source: string, path: Mistake['path']): Data {
   if (typeof value === 'string' && value.includes('\0'))
     throw new Mistake(
@@ -121,9 +118,9 @@ export function fromCel(value: unknown, source: string, path: Mistake['path']): 
     value <= BigInt(Number.MAX_SAFE_INTEGER)
   )
     return Number(value)
-  const known = typeof value === 'object' ? before.get(value) : undefined
-  if (known !== undefined) return known
-  if (Array.isArray(value)) return value.map(one => fromCel(one, source, path))
+  const existing = typeof value === 'object' ? before.get(value) : undefined
+  if (existing !== undefined) return existing
+  if (Array.isArray(value)) return value.map(item => fromCel(item, source, path))
   const entries =
     value instanceof Map
       ? [...(value as Map<unknown, unknown>)]
@@ -137,7 +134,7 @@ export function fromCel(value: unknown, source: string, path: Mistake['path']): 
       `'${shown(source)}' gives no text, number, truth value, list or map`,
       'take a member of it, as in host.name or vars.list[0]',
     )
-  return Object.fromEntries(entries.map(([name, one]) => [String(name), fromCel(one, source, path)]))
+  return Object.fromEntries(entries.map(([name, item]) => [String(name), fromCel(item, source, path)]))
 }
 
 function isPlainObject(value: unknown): value is object {

@@ -8,7 +8,10 @@ import { answerUnpacked, memberOf, unpacked, unpackedFact } from './unpack.ts'
 
 const NAME = 'runbook-step-download'
 
-/** Words: address, where to, digest or nothing, mode, place; without a place it stays where it is. */
+/**
+ * Downloads and verifies a file. Arguments: URL, temporary path, sha256 (optional), mode, destination. Without a destination
+ * the file stays at the temporary path.
+ */
 const FETCH = `url=$1 part=$2 sha256=$3 mode=$4 path=$5
 mkdir -p -- "\${part%/*}/" && rm -f -- "$part" || exit
 if command -v curl >/dev/null; then
@@ -30,9 +33,8 @@ fi
 if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
 chmod "$mode" "$part" && mv -f -- "$part" "$path"`
 
-/** A file from the web, or what an archive has. @throws Mistake, Undecided */
-function downloadDeed(spec: DownloadSpec, site: Site, at: Mistake['path']): Deed {
-  const { host, read } = site
+function downloadDeed(spec: DownloadSpec, context: Site, at: Mistake['path']): Deed {
+  const { host, read } = context
   const url = read.text(spec.url, [...at, 'url'])
   if (!/^https?:\/\/[^\s/]+(\/\S*)?$/.test(url))
     throw new Mistake(
@@ -49,11 +51,11 @@ function downloadDeed(spec: DownloadSpec, site: Site, at: Mistake['path']): Deed
       `'${sha256}' is no sha256`,
       '64 hex digits, as sha256sum prints them',
     )
-  const place = placing(spec, '0644', site, at, spec.extract === undefined ? absoluteFile : absolute)
-  const { path } = place
-  const part = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-download-${path.slice(path.lastIndexOf('/') + 1)}`
+  const target = placing(spec, '0644', context, at, spec.extract === undefined ? absoluteFile : absolute)
+  const { path } = target
+  const tempPath = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-download-${path.slice(path.lastIndexOf('/') + 1)}`
   const fetch = (mode: string, to: string): Op => ({
-    exec: { argv: ['sh', '-c', FETCH, NAME, url, part, sha256, mode, to] },
+    exec: { argv: ['sh', '-c', FETCH, NAME, url, tempPath, sha256, mode, to] },
     timeoutSeconds: 3_600,
   })
   const takes = { p50Seconds: 5, p90Seconds: 60 }
@@ -67,9 +69,9 @@ function downloadDeed(spec: DownloadSpec, site: Site, at: Mistake['path']): Deed
         'it tells whether what is there came from this archive',
       )
     const { goal, op } = unpacked(
-      place,
-      spec.mode === undefined ? '' : place.mode,
-      { part, sha256, member },
+      target,
+      spec.mode === undefined ? '' : target.mode,
+      { part: tempPath, sha256, member },
       host,
     )
     return { goal, run: [fetch('', ''), op], withinSeconds: 30, takes }
@@ -77,22 +79,22 @@ function downloadDeed(spec: DownloadSpec, site: Site, at: Mistake['path']): Deed
   return {
     goal: [
       sha256 === ''
-        ? { fact: pathFact.name, host, args: { path }, is: { kind: 'file', ...placingIs(place) } }
-        : fileSays(place, { file: url, sha256 }, host),
+        ? { fact: pathFact.name, host, args: { path }, is: { kind: 'file', ...placingIs(target) } }
+        : fileSays(target, { file: url, sha256 }, host),
     ],
-    run: [fetch(place.mode, path), ...handOver(place)],
+    run: [fetch(target.mode, path), ...handOver(target)],
     withinSeconds: 30,
     takes,
   }
 }
 
-/** The web of the twin has every file with the digest that is expected. */
+/** Simulates a download that always succeeds with the expected digest. */
 const answerDownload: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   if (script?.name !== NAME) return answerUnpacked(line, host, estate)
-  const [url = '', part = '', sha256 = '', mode = '', path = ''] = script.words
+  const [url = '', tempPath = '', sha256 = '', mode = '', path = ''] = script.words
   const files = estate.hosts[host]?.files ?? {}
-  files[path === '' ? part : path] = {
+  files[path === '' ? tempPath : path] = {
     content: sha256 === '' ? url : `sha256:${sha256}`,
     mode: mode === '' ? '0644' : mode,
   }

@@ -14,103 +14,103 @@ import { Mistake, Undecided } from './mistake.ts'
 import { slugsOf } from './slug.ts'
 import type { Reader } from './words.ts'
 
-/** Steps that change nothing: a host need not leave its balancer for them. */
+/** Step kinds that change nothing, so a host is not drained for them. */
 const still = ['step.waitFor', 'step.pause']
 
-/** What a drain has to know of one host. */
+/** The inputs for draining one host. */
 interface Place {
   readonly host: HostName
   readonly slug: string
-  /** true: the playbook's own. */
+  /** `true` selects the playbook's own `loadBalancer`. */
   readonly drain: DrainSpec | true
   readonly topology: Topology
   readonly read: Reader
   readonly path: MadeSteps['path']
-  /** The heading of the group. */
+  /** The group's heading in the plan. */
   readonly section: string
 }
 
-/** What takes a host out and puts it back, and how it shows that it is out. */
+/** Commands that drain a host and bring it back, and the check that it is drained. */
 interface Turns {
   readonly out: readonly Op[]
   readonly back: readonly Op[]
   readonly isOut: readonly Check[]
-  /** The note that says so, where only that does. */
+  /** A note that records the drained state, for balancers that cannot be queried. */
   readonly mark?: Owed
 }
 
 /**
- * The same steps, and for groups with `drain` one before and one after them on each host that something is done to. Where a command of
- * theirs is wrong, or cannot be known without the machine, there are none.
+ * Adds a drain step before and an undrain step after each group with `drain`, for every host that the group changes. Adds
+ * nothing if a drain command is invalid or depends on unknown facts.
  */
 export function drained(
-  made: readonly MadeSteps[],
+  expanded: readonly MadeSteps[],
   topology: Topology,
   readerOn: (group: StepSpec, host: HostName) => Reader,
-  tell: (error: Mistake) => void,
+  reportError: (error: Mistake) => void,
 ): readonly MadeSteps[] {
   try {
-    return withDrains(made, topology, readerOn)
+    return withDrains(expanded, topology, readerOn)
   } catch (error) {
-    if (error instanceof Mistake) tell(error)
+    if (error instanceof Mistake) reportError(error)
     else if (!(error instanceof Undecided)) throw error
-    return made
+    return expanded
   }
 }
 
-/** What stands for a group in ids and notes. */
-function slugOf(group: StepSpec, above: readonly StepSpec[]): string {
-  return [...above.filter(({ uses }) => uses !== undefined), group]
+/** Returns the name of a group as used in step ids and notes. */
+function slugOf(group: StepSpec, outerGroups: readonly StepSpec[]): string {
+  return [...outerGroups.filter(({ uses }) => uses !== undefined), group]
     .map(({ name }) => slugsOf([name]).get(name) ?? '')
     .join('.')
 }
 
-/** @throws Mistake with the whole path, Undecided */
+/** @throws UndecidedError, or StepError with a path from the playbook's root */
 function withDrains(
-  made: readonly MadeSteps[],
+  expanded: readonly MadeSteps[],
   topology: Topology,
   readerOn: (group: StepSpec, host: HostName) => Reader,
 ): readonly MadeSteps[] {
-  const groups = new Set(made.flatMap(one => one.groups.filter(({ drain = false }) => isOneWay(drain))))
+  const groups = new Set(expanded.flatMap(item => item.groups.filter(({ drain = false }) => isOneWay(drain))))
   return [...groups].reduce((steps, group) => {
     const { drain } = group
-    const inside = steps.filter(one => one.groups.includes(group))
+    const inside = steps.filter(item => item.groups.includes(group))
     const [first] = inside
     const last = inside.at(-1)
     if (drain === undefined || drain === false || first === undefined || last === undefined) return steps
     const depth = first.groups.indexOf(group)
     const path = [...first.path.slice(0, 2 * (depth + 1)), 'drain']
     const slug = slugOf(group, first.groups.slice(0, depth))
-    const moving = new Map(group.hosts.map(host => [host, stepsOn(inside, host)]))
-    const places = group.hosts
-      .filter(host => (moving.get(host) ?? []).length > 0 && (drain !== true || isMember(topology, host)))
+    const changingSteps = new Map(group.hosts.map(host => [host, stepsOn(inside, host)]))
+    const targets = group.hosts
+      .filter(host => (changingSteps.get(host) ?? []).length > 0 && (drain !== true || isMember(topology, host)))
       .map((host): Place => {
-        const section = moving.get(host)?.[0]?.section ?? group.name
+        const section = changingSteps.get(host)?.[0]?.section ?? group.name
         return { host, slug, drain, topology, read: readerOn(group, host), path, section }
       })
-    const entry = (way: 'out' | 'back', all: readonly Step[]): MadeSteps => ({
+    const entry = (direction: 'out' | 'back', all: readonly Step[]): MadeSteps => ({
       spec: {
-        name: `${group.name} ${way}`,
+        name: `${group.name} ${direction}`,
         hosts: group.hosts,
         drain,
         ...(group.before !== undefined && { before: group.before }),
         ...(group.after !== undefined && { after: group.after }),
         actions: [],
       },
-      path: [...path, way],
+      path: [...path, direction],
       groups: first.groups.slice(0, depth + 1),
-      name: `${group.name} ${way}`,
+      name: `${group.name} ${direction}`,
       items: [],
-      slug: `${slug}-${way}`,
+      slug: `${slug}-${direction}`,
       steps: all,
     })
     const out = entry(
       'out',
-      places.map(place => outStep(place, moving.get(place.host) ?? [])),
+      targets.map(target => outStep(target, changingSteps.get(target.host) ?? [])),
     )
-    const back = entry('back', places.map(backStep))
-    return steps.flatMap(one => [...(one === first ? [out] : []), one, ...(one === last ? [back] : [])])
-  }, made)
+    const back = entry('back', targets.map(backStep))
+    return steps.flatMap(item => [...(item === first ? [out] : []), item, ...(item === last ? [back] : [])])
+  }, expanded)
 }
 
 function isOneWay(drain: DrainSpec | boolean): boolean {
@@ -121,7 +121,6 @@ function isOneWay(drain: DrainSpec | boolean): boolean {
     : out === undefined && back === undefined
 }
 
-/** What is wrong with `drain` as written. */
 export function drainFindings({ spec, path, groups }: Entry, topology: Topology): readonly Finding[] {
   const { drain, name } = spec
   if (drain === undefined) return undrained({ spec, path, groups }, topology)
@@ -153,15 +152,15 @@ export function drainFindings({ spec, path, groups }: Entry, topology: Topology)
     : []
 }
 
-/** Hosts that take turns so that the others serve, while clients are still sent to the one that does not. */
+/** Reports a rolling group (`atOnce`) without `drain` whose hosts keep receiving traffic while they change. */
 function undrained({ spec, path, groups }: Entry, topology: Topology): readonly Finding[] {
   const { name, atOnce, hosts, steps = [] } = spec
   if (atOnce === undefined || groups.some(({ drain }) => drain !== undefined)) return []
-  const isStill = steps.every(
+  const isPassive = steps.every(
     ({ actions }) => actions.length > 0 && actions.every(({ kind }) => still.includes(`step.${kind}`)),
   )
   const members = hosts.filter(host => isMember(topology, host))
-  if (isStill || members.length === 0) return []
+  if (isPassive || members.length === 0) return []
   const verb = members.length === 1 ? 'stays' : 'stay'
   const message = `${members.join(', ')} ${verb} in the load balancer while '${name}' changes something there`
   return [find('RB0922', path, message, "write 'drain: true', or 'drain: false' if that is intended")]
@@ -171,42 +170,42 @@ function stepsOn(inside: readonly MadeSteps[], host: HostName): readonly Step[] 
   return inside.flatMap(({ steps }) => steps).filter(step => step.host === host && !still.includes(step.kind))
 }
 
-/** What is noted on a host while it is out: that it is to come back. */
+/** Returns the name of the note that marks a host as waiting to be undrained. */
 export function backName(playbook: string, slug: string, host: HostName): Owed {
   return `${playbook}/${slug}-back@${host}`
 }
 
-function outStep(place: Place, moving: readonly Step[]): Step {
-  const { host, topology, slug } = place
+function outStep(target: Place, changingSteps: readonly Step[]): Step {
+  const { host, topology, slug } = target
   const owed = backName(topology.name, slug, host)
-  const { out, isOut, mark } = turnsOf(place)
+  const { out, isOut, mark } = turnsOf(target)
   return {
-    ...stepOf(place, 'out', `Take ${host} out of ${balancerOf(place)}`),
+    ...stepOf(target, 'out', `Take ${host} out of ${balancerOf(target)}`),
     goal: isOut,
     run: [note('out', [owed]), ...out, ...(mark === undefined ? [] : [note('out', [mark])])],
     leaves: [somethingOwed(host, owed)],
-    // What nothing tells to be done runs each time.
-    ...(moving.every(({ goal }) => goal.length > 0) && { onlyFor: moving.flatMap(({ goal }) => goal) }),
+    // A step without a goal always runs, so the drain is conditional only if every step has a goal.
+    ...(changingSteps.every(({ goal }) => goal.length > 0) && { onlyFor: changingSteps.flatMap(({ goal }) => goal) }),
     undo: { goal: [], run: [], withinSeconds: 0 },
   }
 }
 
-function backStep(place: Place): Step {
-  const { host, topology, slug } = place
+function backStep(target: Place): Step {
+  const { host, topology, slug } = target
   const owed = backName(topology.name, slug, host)
-  const { back, mark } = turnsOf(place)
+  const { back, mark } = turnsOf(target)
   const change = {
     goal: [nothingOwed(host, owed)],
     run: [...back, ...(mark === undefined ? [] : [forget(host, mark)]), forget(host, owed)],
     withinSeconds: 10,
   }
-  return { ...stepOf(place, 'back', `Put ${host} back into ${balancerOf(place)}`), ...change, undo: change }
+  return { ...stepOf(target, 'back', `Put ${host} back into ${balancerOf(target)}`), ...change, undo: change }
 }
 
 function balancerOf({ drain, topology }: Place): string {
   if (drain === true) {
-    const { loadBalancer: own } = topology
-    return `the balancer on ${own?.kind === 'external' ? own.host : (own?.hosts ?? []).join(', ')}`
+    const { loadBalancer: managed } = topology
+    return `the balancer on ${managed?.kind === 'external' ? managed.host : (managed?.hosts ?? []).join(', ')}`
   }
   const on = drain.on.filter(host => topology.hosts[host] !== undefined).join(', ')
   return drain.haproxy === undefined ? `the balancer on ${on}` : `${drain.haproxy} on ${on}`
@@ -214,11 +213,11 @@ function balancerOf({ drain, topology }: Place): string {
 
 function stepOf(
   { host, slug, section }: Place,
-  way: 'out' | 'back',
+  direction: 'out' | 'back',
   title: string,
 ): Omit<Step, 'goal' | 'run' | 'withinSeconds'> & Pick<Step, 'withinSeconds'> {
   return {
-    id: `steps.drain@${host}:${slug}-${way}`,
+    id: `steps.drain@${host}:${slug}-${direction}`,
     kind: 'steps.drain',
     title,
     section,
@@ -234,8 +233,8 @@ function stepOf(
   }
 }
 
-function turnsOf(place: Place): Turns {
-  const { host, slug, drain, topology, read, path } = place
+function turnsOf(target: Place): Turns {
+  const { host, slug, drain, topology, read, path } = target
   const mark = `${topology.name}/${slug}-out@${host}`
   if (drain === true) {
     const [out, back, isOut] = [takeOut(topology, host), enable(topology, host), isDrained(topology, host)]
@@ -245,18 +244,18 @@ function turnsOf(place: Place): Turns {
   if (haproxy !== undefined) {
     const member: Member = { backend: haproxy, server: host, address: topology.hosts[host]?.address ?? host }
     return {
-      out: on.map(one => turn(one, 'drain', member)),
+      out: on.map(balancer => turn(balancer, 'drain', member)),
       back: [
-        ...on.map(one => turn(one, 'ready', member)),
-        { await: on.map(one => sendsTo(one, member, { up: true })), withinSeconds: 300 },
+        ...on.map(balancer => turn(balancer, 'ready', member)),
+        { await: on.map(balancer => sendsTo(balancer, member, { up: true })), withinSeconds: 300 },
       ],
-      isOut: on.map(one => sendsTo(one, member, { out: true })),
+      isOut: on.map(balancer => sendsTo(balancer, member, { out: true })),
     }
   }
-  const site: Site = { host, slug, read }
-  const by = (line: CommandLine | undefined, key: string): readonly Op[] => {
-    const exec: Command = commandOf(line ?? {}, {}, site, [...path, key])
-    return on.map(one => ({ exec, on: one, timeoutSeconds: 120 }))
+  const context: Site = { host, slug, read }
+  const runOnBalancers = (line: CommandLine | undefined, key: string): readonly Op[] => {
+    const exec: Command = commandOf(line ?? {}, {}, context, [...path, key])
+    return on.map(balancer => ({ exec, on: balancer, timeoutSeconds: 120 }))
   }
-  return { out: by(out, 'out'), back: by(back, 'back'), isOut: [somethingOwed(host, mark)], mark }
+  return { out: runOnBalancers(out, 'out'), back: runOnBalancers(back, 'back'), isOut: [somethingOwed(host, mark)], mark }
 }

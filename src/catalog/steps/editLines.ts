@@ -1,49 +1,48 @@
-/** What a step wants of lines in a file. */
+/** The edit that a `line` step makes to a file. */
 export interface LineEdit {
   readonly state: 'present' | 'absent'
-  /** Of the step: it stands in the comments around several lines. */
+  /** The step's name, used in the BEGIN and END comments around a block. */
   readonly name: string
-  /** One line or several. */
   readonly text: string
-  /** A part of the file, from its `[section]` to the next. */
+  /** Limits the edit to one INI-style `[section]`. */
   readonly section?: string
   readonly match?: (line: string) => boolean
   readonly after?: (line: string) => boolean
 }
 
-/** What `editScript.ts` makes of a text; for pretended hosts. @throws Error when a comment has no end */
+/** Applies the same edit as `editScript.ts`, for simulated hosts. @throws Error if a block has no END comment */
 export function editLines(before: string, edit: LineEdit): string {
   const { state, name, text, section, match = () => false, after = () => false } = edit
   const lines = before === '' ? [] : before.replace(/\n$/, '').split('\n')
-  const isNew = section !== undefined && !lines.some(line => headOf(line) === section)
+  const isNewSection = section !== undefined && !lines.some(line => headOf(line) === section)
   const [first, last] = section === undefined ? [0, lines.length] : rangeOf(lines, section)
   const inside = lines.slice(first, last)
   const isBlock = text.includes('\n')
   const wanted = isBlock ? [`# BEGIN ${name}`, ...text.split('\n'), `# END ${name}`] : [text]
   const dropped = new Set<number>()
-  let place = -1
+  let insertAt = -1
   if (isBlock) {
-    place = inside.indexOf(`# BEGIN ${name}`)
-    const end = inside.indexOf(`# END ${name}`, Math.max(place, 0))
-    if (place >= 0 && end < 0) throw new Error(`line ${first + place + 1} has no "# END ${name}" after it`)
-    if (place >= 0) for (let i = place; i <= end; i++) dropped.add(i)
+    insertAt = inside.indexOf(`# BEGIN ${name}`)
+    const end = inside.indexOf(`# END ${name}`, Math.max(insertAt, 0))
+    if (insertAt >= 0 && end < 0) throw new Error(`line ${first + insertAt + 1} has no "# END ${name}" after it`)
+    if (insertAt >= 0) for (let i = insertAt; i <= end; i++) dropped.add(i)
   } else {
     for (const [i, line] of inside.entries()) if (line === text || match(line)) dropped.add(i)
-    place = inside.indexOf(text)
-    if (place < 0) place = Math.min(...dropped, Infinity)
-    if (place === Infinity) place = -1
+    insertAt = inside.indexOf(text)
+    if (insertAt < 0) insertAt = Math.min(...dropped, Infinity)
+    if (insertAt === Infinity) insertAt = -1
   }
-  if (place < 0) place = inside.findLastIndex(after) + 1 || inside.length
-  const made = state === 'absent' ? [] : isNew ? [...gapAfter(lines), `[${section}]`, ...wanted] : wanted
+  if (insertAt < 0) insertAt = inside.findLastIndex(after) + 1 || inside.length
+  const inserted = state === 'absent' ? [] : isNewSection ? [...gapAfter(lines), `[${section}]`, ...wanted] : wanted
   const kept = (from: number, to?: number): readonly string[] =>
     inside.slice(from, to).filter((_, i) => !dropped.has(from + i))
-  const out = [...lines.slice(0, first), ...kept(0, place), ...made, ...kept(place), ...lines.slice(last)]
-  return out.length === lines.length && out.every((line, i) => line === lines[i])
+  const result = [...lines.slice(0, first), ...kept(0, insertAt), ...inserted, ...kept(insertAt), ...lines.slice(last)]
+  return result.length === lines.length && result.every((line, i) => line === lines[i])
     ? before
-    : out.map(line => `${line}\n`).join('')
+    : result.map(line => `${line}\n`).join('')
 }
 
-/** Where the lines of a section begin and end, without blank ones at its end. A missing one is empty, at the end of the file. */
+/** Returns the line range of a section, without trailing blank lines. A missing section is an empty range at the end of the file. */
 function rangeOf(lines: readonly string[], section: string): readonly [number, number] {
   const first = lines.findIndex(line => headOf(line) === section) + 1
   if (first === 0) return [lines.length, lines.length]

@@ -1,11 +1,11 @@
 /**
- * Looks at lines of a file, or edits them. Words: what to do, path, where the new text is tried, state, whether to create it, name of the step,
- * section, pattern of lines to replace, pattern of lines to come after, text; then the command that tests the new text, if any.
- * - look: says `same`, `other`, or `none` (there is no file).
- * - show: says mode and text that the file would have.
- * - try: has the new text tested, and leaves the file alone.
- * - set: edits. The file keeps owner and mode; of a link its target is edited.
- * Several lines stand between two comments that name the step. awk ends with 10 where nothing changes.
+ * Checks or edits lines of a file. Arguments: operation, path, temporary path, state, create, step name, section, `match`
+ * pattern, `insertAfter` pattern, text, and an optional validation command. Operations:
+ * - look: prints `same`, `other`, or `none` if the file is missing.
+ * - show: prints the mode and the edited text.
+ * - try: validates the edited text without changing the file.
+ * - set: edits the file (or a symlink's target) and keeps its owner and mode.
+ * A multi-line text is wrapped in comments that name the step. awk exits with 10 if nothing changes.
  */
 export const EDIT = `how=$1 path=$2 part=$3 state=$4 create=$5 name=$6 section=$7 match=$8 behind=$9
 shift 9

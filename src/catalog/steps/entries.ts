@@ -1,21 +1,21 @@
 import type { Finding } from '../../plan/finding.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 
-/** A step of the playbook where it stands. */
+/** A step or group of the playbook, with its position. */
 export interface Entry {
   readonly spec: StepSpec
-  /** From the top of the playbook: ['steps', 3], and within a group ['steps', 3, 'steps', 0]. */
+  /** Key path from the playbook's root, such as ['steps', 3] or ['steps', 3, 'steps', 0]. */
   readonly path: Finding['path']
-  /** The groups around it, outermost first. */
+  /** The enclosing groups, outermost first. */
   readonly groups: readonly StepSpec[]
 }
 
-/** Every step that does something, in the order of the playbook. */
+/** Lists all steps except groups, in playbook order. */
 export function entriesOf(specs: readonly StepSpec[]): readonly Entry[] {
   return read(specs).entries
 }
 
-/** Every group, each before what is in it. */
+/** Lists all groups, parents before their children. */
 export function groupsOf(specs: readonly StepSpec[]): readonly Entry[] {
   return read(specs).groups
 }
@@ -25,7 +25,6 @@ interface Read {
   readonly groups: readonly Entry[]
 }
 
-/** Every rule and every plan asks for them. */
 const known = new WeakMap<readonly StepSpec[], Read>()
 
 function read(specs: readonly StepSpec[]): Read {
@@ -42,25 +41,25 @@ function read(specs: readonly StepSpec[]): Read {
 
 function all(
   specs: readonly StepSpec[],
-  above: Finding['path'] = [],
+  parentPath: Finding['path'] = [],
   groups: readonly StepSpec[] = [],
 ): readonly Entry[] {
   return specs.flatMap((spec, i): readonly Entry[] => {
-    const path = [...above, 'steps', i]
+    const path = [...parentPath, 'steps', i]
     return [{ spec, path, groups }, ...all(spec.steps ?? [], path, [...groups, spec])]
   })
 }
 
-/** Of the groups around a step those in the same file: names, items and conditions beyond it are none of its own. */
+/** Returns the enclosing groups inside the innermost `uses` file. Names, loop items and conditions do not cross that boundary. */
 export function sameFile(groups: readonly StepSpec[]): readonly StepSpec[] {
   return groups.slice(groups.findLastIndex(({ uses }) => uses !== undefined) + 1)
 }
 
-/** Whether a step calls another one so: by its name or that of a group around it, if they stand in the same file as the step itself. */
+/** True if `name`, written in the step `from`, refers to `other` or to a group around it. Names are visible only within one file. */
 export function isCalled(other: Entry, name: string, from: Pick<Entry, 'groups'>): boolean {
   const depth = from.groups.length - sameFile(from.groups).length
   if (from.groups.slice(0, depth).some((group, i) => other.groups[i] !== group)) return false
-  const all = [...other.groups, other.spec].slice(depth)
-  const last = all.findIndex(({ uses }) => uses !== undefined)
-  return all.slice(0, last < 0 ? undefined : last + 1).some(one => one.name === name)
+  const chain = [...other.groups, other.spec].slice(depth)
+  const fileBoundary = chain.findIndex(({ uses }) => uses !== undefined)
+  return chain.slice(0, fileBoundary < 0 ? undefined : fileBoundary + 1).some(spec => spec.name === name)
 }

@@ -6,63 +6,62 @@ import { aloneIn, type Later, latesIn, seenBy } from './later.ts'
 import { hostTypes, machineTypes, type Scope } from './scope.ts'
 import { stepTool } from './tools.ts'
 
-/** The expressions of one playbook, which its `vars` make a language of its own. */
+/** Type-checks and evaluates the CEL expressions of one playbook, whose `vars` and `facts` determine the types. */
 export interface Language {
-  /** The CEL type of the expression's value. @throws Mistake when it is no expression or does not fit together */
+  /** Returns the CEL type of an expression. @throws StepError on a syntax or type error */
   typeOf(source: string): string
-  /** The same for steps of a `forEach`, which also see its `item`. */
+  /** The language inside a `forEach`, where `item` is defined as well. */
   readonly looped: Language
-  /** The values under `vars` that the expression reads. */
+  /** Returns the names under `vars` that the expression reads. */
   reads(source: string): readonly string[]
-  /** @throws Mistake, or Undecided when it asks what a host has to say and that is not known */
+  /** @throws StepError, or UndecidedError if the expression needs a fact that is not known yet */
   evaluate(source: string, scope: Scope): unknown
-  /** What it takes to work an expression out once all that it reads is known. Undefined: it can be now. @throws like `evaluate` */
+  /** Returns the expression with its inputs if it must be evaluated at run time, else undefined. Throws like `evaluate`. */
   later(source: string, scope: Scope): Later | undefined
 }
 
 const LONGEST = 2_000
 const secretForm = /^(env:[A-Za-z_][A-Za-z0-9_]*|(file|age|cmd|prompt):.+)$/
-/** The name under which our own, safe `matches` is registered: CEL-JS lets nobody replace its own, which is a JavaScript RegExp. */
+/** Name of the RE2-based replacement for `matches`. cel-js does not allow overriding its built-in, which uses a backtracking RegExp. */
 const SAFE_MATCHES = 'matches_in_bounded_time'
 
-/** @param all as in the playbook, for each host that has some of its own; their values are the language's types */
-export function languageOf(...all: readonly Named[]): Language {
-  return languageWith({ vars: typesOf(all) })
+/** @param varSets the playbook's `vars` and each host's `vars`, from which the types are inferred */
+export function languageOf(...varSets: readonly Named[]): Language {
+  return languageWith({ vars: typesOf(varSets) })
 }
 
-/** The same, with the playbook's own questions by the types of their answers. */
-export function languageAsking(facts: Types, ...all: readonly Named[]): Language {
-  return languageWith({ vars: typesOf(all), facts })
+export function languageAsking(facts: Types, ...varSets: readonly Named[]): Language {
+  return languageWith({ vars: typesOf(varSets), facts })
 }
 
 let loose: Language | undefined
 
-/** For values that are made of others, whose types nobody knows yet. */
+/** Returns a language that accepts any name under `vars` and `facts`, for values whose types are not known yet. */
 export function looseLanguage(): Language {
   return (loose ??= languageWith({}))
 }
 
-/** What expressions can name. Without `vars` those and `facts` may have any member. */
+/** The types of `vars` and `facts`. If `vars` is absent, both accept any member. */
 interface Words {
   readonly vars?: Types
   readonly facts?: Types
 }
 
-function languageWith(words: Words, hasItem = false): Language {
+function languageWith(declarations: Words, hasItem = false): Language {
   let looped: Language | undefined
   let environment: Environment | undefined
   const known = new Map<string, Parsed>()
   const parsed = (source: string): Parsed => {
     const before = known.get(source)
     if (before !== undefined) return before
-    const now = parse(source, (environment ??= environmentOf(words, hasItem)), words)
+    const now = parse(source, (environment ??= environmentOf(declarations, hasItem)), declarations)
     known.set(source, now)
     return now
   }
-  /** @throws Mistake, or Undecided: some of what it reads has no value here */
-  const readable = (source: string, scope: Scope): Parsed => {
-    const one = parsed(source)
-    const { problem, help, names, reads, asks } = one
+  /** @throws StepError or UndecidedError if the expression is invalid or one of its inputs has no value */
+  const parseAndCheckInputs = (source: string, scope: Scope): Parsed => {
+    const expression = parsed(source)
+    const { problem, help, names, reads, asks } = expression
     if (problem !== undefined) throw new Mistake('RB0904', [], problem, help)
     if (names.has('machine') && scope.machine === undefined)
       throw new Undecided(`'${shown(source)}' asks what ${scope.host.name} is`)
@@ -74,7 +73,7 @@ function languageWith(words: Words, hasItem = false): Language {
       const failed = scope.failedFacts?.get(name)
       if (failed !== undefined) throw failed
     }
-    return one
+    return expression
   }
   return {
     typeOf(source) {
@@ -83,13 +82,13 @@ function languageWith(words: Words, hasItem = false): Language {
       return type
     },
     get looped() {
-      return (looped ??= hasItem ? this : languageWith(words, true))
+      return (looped ??= hasItem ? this : languageWith(declarations, true))
     },
     reads: source => parsed(source).reads,
     evaluate(source, scope) {
-      const one = readable(source, scope)
-      const { run, type, asks } = one
-      const late = latesIn(one, scope)
+      const expression = parseAndCheckInputs(source, scope)
+      const { run, type, asks } = expression
+      const late = latesIn(expression, scope)
       if (late.size > 0) return aloneIn(source, late)
       try {
         return run(contextOf(scope))
@@ -111,18 +110,18 @@ function languageWith(words: Words, hasItem = false): Language {
       }
     },
     later(source, scope) {
-      const one = readable(source, scope)
-      return latesIn(one, scope).size === 0 ? undefined : { when: source.trim(), seen: seenBy(one, scope) }
+      const expression = parseAndCheckInputs(source, scope)
+      return latesIn(expression, scope).size === 0 ? undefined : { when: source.trim(), seen: seenBy(expression, scope) }
     },
   }
 }
 
 interface Parsed {
   readonly type: string
-  /** All that it names: 'machine', 'vars'. */
+  /** Top-level identifiers in the expression, such as 'machine' and 'vars'. */
   readonly names: ReadonlySet<string>
   readonly reads: readonly string[]
-  /** The facts that it reads; '' stands for any. */
+  /** Names of the facts that the expression reads. '' means that it may read any fact. */
   readonly asks: readonly string[]
   readonly run: (context: object) => unknown
   readonly problem?: string
@@ -130,7 +129,7 @@ interface Parsed {
 }
 
 function parse(source: string, environment: Environment, { vars, facts = {} }: Words): Parsed {
-  const bad = (problem: string, help = vocabulary(vars, facts)): Parsed => ({
+  const invalid = (problem: string, help = vocabulary(vars, facts)): Parsed => ({
     type: '',
     names: new Set(),
     reads: [],
@@ -139,8 +138,8 @@ function parse(source: string, environment: Environment, { vars, facts = {} }: W
     problem,
     help,
   })
-  if (source.trim() === '') return bad('an empty expression')
-  if (source.length > LONGEST) return bad(`an expression of ${source.length} characters; ${LONGEST} at most`)
+  if (source.trim() === '') return invalid('an empty expression')
+  if (source.length > LONGEST) return invalid(`an expression of ${source.length} characters; ${LONGEST} at most`)
   try {
     const expression = environment.parse(source)
     const names = new Set<string>()
@@ -161,14 +160,14 @@ function parse(source: string, environment: Environment, { vars, facts = {} }: W
     const known = Object.keys(facts)
     const unknown = asks.find(name => name !== '' && !known.includes(name))
     if (unknown === undefined)
-      return bad(`'${shown(source)}' does not fit together: ${reason(error)}`, speltOut(source))
+      return invalid(`'${shown(source)}' does not fit together: ${reason(error)}`, speltOut(source))
     const help = known.length === 0 ? "write it under 'facts'" : suggestion(unknown, known, 'facts')
-    return bad(`no fact is called '${unknown}'`, help)
+    return invalid(`no fact is called '${unknown}'`, help)
   } catch (error) {
-    const spelt = speltOut(source)
-    return spelt === undefined
-      ? bad(`'${shown(source)}' is no expression: ${reason(error)}`)
-      : bad(`'${shown(source)}' is no expression: operators are signs`, spelt)
+    const operatorHelp = speltOut(source)
+    return operatorHelp === undefined
+      ? invalid(`'${shown(source)}' is no expression: ${reason(error)}`)
+      : invalid(`'${shown(source)}' is no expression: operators are signs`, operatorHelp)
   }
 }
 
@@ -179,7 +178,7 @@ const signs: { readonly [word: string]: string } = {
   'not in': '!(… in …)',
 }
 
-/** How to write the operators that stand there as words, as in Ansible. Undefined: there are none. */
+/** Suggests symbols for Ansible-style operators such as `and`. Returns undefined if the source has none. */
 function speltOut(source: string): string | undefined {
   const withoutTexts = source.replaceAll(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/g, '""')
   const words = withoutTexts.match(/(?<![\w.])(?:not in|and|or|not)(?![\w.])/g) ?? []
@@ -191,25 +190,24 @@ function textOf(node: ASTNode | undefined): string {
   return node?.op === 'value' ? String(node.args) : ''
 }
 
-/** Every node; operands are nodes, lists of nodes, or lists of pairs. */
-function walk(node: unknown, see: (node: ASTNode) => void): void {
-  if (Array.isArray(node)) node.forEach(one => walk(one, see))
+/** Visits every node. Operands are nodes, lists of nodes, or lists of pairs. */
+function walk(node: unknown, visit: (node: ASTNode) => void): void {
+  if (Array.isArray(node)) node.forEach(child => walk(child, visit))
   else if (typeof node === 'object' && node !== null && 'op' in node && 'args' in node) {
-    see(node as ASTNode)
-    walk(node.args, see)
+    visit(node as ASTNode)
+    walk(node.args, visit)
   }
 }
 
-/** Where hosts have values of different types, any will do. */
-function typesOf(all: readonly Named[]): Types {
+/** A variable whose type differs between hosts gets the type `dyn`. */
+function typesOf(varSets: readonly Named[]): Types {
   const types = new Map<string, Set<string>>()
-  for (const vars of all)
+  for (const vars of varSets)
     for (const [name, value] of Object.entries(vars))
       types.set(name, (types.get(name) ?? new Set()).add(typeOfData(value)))
-  return Object.fromEntries([...types].map(([name, some]) => [name, common([...some])]))
+  return Object.fromEntries([...types].map(([name, candidates]) => [name, common([...candidates])]))
 }
 
-/** CEL types by name. */
 type Types = { readonly [name: string]: string }
 
 function environmentOf({ vars, facts }: Words, hasItem: boolean): Environment {
@@ -241,26 +239,25 @@ function environmentOf({ vars, facts }: Words, hasItem: boolean): Environment {
     : environment.registerVariable({ name: 'vars', schema: vars })
 }
 
-/** Whether the pattern is found anywhere in the text. @throws Mistake when it is none */
+/** True if the RE2 pattern matches anywhere in the text. @throws StepError if the pattern is invalid */
 function occurs(text: string, pattern: string): boolean {
   const { RE2JS, RE2JSException, RE2JSSyntaxException } = stepTool('re2js')
   try {
     return RE2JS.compile(pattern).matcher(text).find()
   } catch (error) {
     if (!(error instanceof RE2JSException)) throw error
-    const { error: wrong, input } =
+    const { error: problem, input } =
       error instanceof RE2JSSyntaxException ? error : { error: error.message, input: null }
-    const at = input === null || input === pattern ? '' : ` at '${shown(input)}'`
+    const location = input === null || input === pattern ? '' : ` at '${shown(input)}'`
     throw new Mistake(
       'RB0905',
       [],
-      `'${shown(pattern)}' is no pattern: ${wrong}${at}`,
+      `'${shown(pattern)}' is no pattern: ${problem}${location}`,
       'patterns are those of RE2: no look-around, no back references',
     )
   }
 }
 
-/** The scope as CEL's own types, once for each. */
 const contexts = new WeakMap<Scope, object>()
 
 function contextOf(scope: Scope): object {
@@ -289,14 +286,13 @@ function contextOf(scope: Scope): object {
 
 const hostLists = new WeakMap<Scope['hosts'], readonly object[]>()
 
-/** Every host sees all hosts: made once for all. */
 function hostsOf(hosts: Scope['hosts']): readonly object[] {
   const known = hostLists.get(hosts)
   if (known !== undefined) return known
-  const made = hosts.map(one => ({
-    ...one,
-    port: BigInt(one.port),
-    ...(one.vars && { vars: toCel(one.vars) }),
+  const made = hosts.map(host => ({
+    ...host,
+    port: BigInt(host.port),
+    ...(host.vars && { vars: toCel(host.vars) }),
   }))
   hostLists.set(hosts, made)
   return made
@@ -309,12 +305,12 @@ function reason(error: unknown): string {
 
 function vocabulary(vars: Types = {}, facts: Types = {}): string {
   const names = Object.keys(vars)
-  const asked = Object.keys(facts)
+  const factNames = Object.keys(facts)
   return [
     `host: ${Object.keys(hostTypes).join(', ')}`,
     `machine: ${Object.keys(machineTypes).join(', ')}`,
     ...(names.length === 0 ? [] : [`vars: ${names.slice(0, 12).join(', ')}`]),
-    ...(asked.length === 0 ? [] : [`facts: ${asked.slice(0, 12).join(', ')}`]),
+    ...(factNames.length === 0 ? [] : [`facts: ${factNames.slice(0, 12).join(', ')}`]),
     'hosts, roles, secret("env:NAME")',
   ].join('; ')
 }

@@ -10,7 +10,7 @@ import { memberOf, unpacked } from './unpack.ts'
 import { testedWrite } from './tested.ts'
 import { absoluteFile, fileSays, handOver, pathFact, placing, placingIs } from './paths.ts'
 
-/** Folders that no step takes away. */
+/** System folders that `state: absent` refuses to delete. */
 const kept = [
   '/var/lib',
   '/var/log',
@@ -23,12 +23,11 @@ const kept = [
   '/etc/systemd',
 ]
 
-/** A file with a text, a folder, or nothing at a path. @throws Mistake, Undecided */
-function fileDeed(as: FileSpec, site: Site, at: Mistake['path']): Deed {
-  const { host, read } = site
-  if (as.keep !== undefined) return pruneDeed(as, site, at)
-  const spec = withSource(as, site, at)
-  if (spec.extract !== undefined) return extractDeed(spec, spec.extract, site, at)
+function fileDeed(rawSpec: FileSpec, context: Site, at: Mistake['path']): Deed {
+  const { host, read } = context
+  if (rawSpec.keep !== undefined) return pruneDeed(rawSpec, context, at)
+  const spec = withSource(rawSpec, context, at)
+  if (spec.extract !== undefined) return extractDeed(spec, spec.extract, context, at)
   if (spec.state !== 'file' && (spec.content !== undefined || spec.source !== undefined))
     throw new Mistake(
       'RB0903',
@@ -45,33 +44,33 @@ function fileDeed(as: FileSpec, site: Site, at: Mistake['path']): Deed {
         : `a path that is '${spec.state}' has no text to test`,
       "delete 'validate'",
     )
-  if (spec.state === 'link') return linkDeed(spec, site, at)
+  if (spec.state === 'link') return linkDeed(spec, context, at)
   if (spec.target !== undefined)
     throw new Mistake('RB0903', [...at, 'target'], "only a link has a 'target'", "add 'state: link'")
   if (spec.state === 'directory') {
-    const place = placing(spec, '0755', site, at)
-    const { path, mode } = place
+    const target = placing(spec, '0755', context, at)
+    const { path, mode } = target
     return {
-      // With the slash a link to a folder is that folder, as /var/lib/docker often is.
+      // The trailing slash follows a symlink to a folder, which /var/lib/docker often is.
       goal: [
         {
           fact: pathFact.name,
           host,
           args: { path: `${path}/` },
-          is: { kind: 'directory', ...placingIs(place) },
+          is: { kind: 'directory', ...placingIs(target) },
         },
       ],
-      // Five digits: with fewer a folder keeps the group bit that it has from the one above it.
+      // Use five digits. With fewer, the folder keeps a setgid bit inherited from its parent.
       run: [
         { exec: { argv: ['install', '-d', '-m', `0${mode}`, path] }, timeoutSeconds: 30 },
-        ...handOver(place),
+        ...handOver(target),
       ],
       withinSeconds: 5,
       takes: { p50Seconds: 1, p90Seconds: 2 },
     }
   }
   if (spec.state === 'absent') {
-    const { path } = placing(spec, '0644', site, at)
+    const { path } = placing(spec, '0644', context, at)
     if (/^\/[^/]*$/.test(path) || kept.includes(path))
       throw new Mistake(
         'RB0907',
@@ -93,14 +92,14 @@ function fileDeed(as: FileSpec, site: Site, at: Mistake['path']): Deed {
       "a file has either 'content' or 'source'",
       "write its text under 'content', or name a file beside the playbook under 'source'",
     )
-  if (spec.source?.bytes !== undefined) return sent(spec.source, spec.source.bytes, spec, site, at)
+  if (spec.source?.bytes !== undefined) return sent(spec.source, spec.source.bytes, spec, context, at)
   const content: Value = spec.source ?? read.value(spec.content ?? '', [...at, 'content'])
-  return written(content, spec, site, at)
+  return written(content, spec, context, at)
 }
 
-/** What an archive beside the playbook has. @throws Mistake, Undecided */
-function extractDeed(spec: FileSpec, words: string, site: Site, at: Mistake['path']): Deed {
-  const member = memberOf(site.read.text(words, [...at, 'extract']), [...at, 'extract'])
+/** Builds a step that uploads a local archive and extracts a member. @throws StepError, UndecidedError */
+function extractDeed(spec: FileSpec, extract: string, context: Site, at: Mistake['path']): Deed {
+  const member = memberOf(context.read.text(extract, [...at, 'extract']), [...at, 'extract'])
   const { source } = spec
   if (source?.bytes === undefined || spec.state !== 'file' || spec.validate !== undefined)
     throw new Mistake(
@@ -109,22 +108,22 @@ function extractDeed(spec: FileSpec, words: string, site: Site, at: Mistake['pat
       "'extract' goes with an archive under 'source'",
       'a tar or zip beside the playbook; one from the web is a `download`',
     )
-  const place = placing(spec, '0644', site, at)
-  const archive = { ...spec, path: place.path }
-  const [send] = sent(source, source.bytes, archive, site, at).run.flatMap(op => ('send' in op ? [op] : []))
+  const target = placing(spec, '0644', context, at)
+  const archive = { ...spec, path: target.path }
+  const [send] = sent(source, source.bytes, archive, context, at).run.flatMap(op => ('send' in op ? [op] : []))
   if (send === undefined) throw new Error(`${source.file} is not sent`)
-  const mode = spec.mode === undefined ? '' : place.mode
-  const { goal, op } = unpacked(place, mode, { part: send.to, sha256: source.sha256, member }, site.host)
+  const mode = spec.mode === undefined ? '' : target.mode
+  const { goal, op } = unpacked(target, mode, { part: send.to, sha256: source.sha256, member }, context.host)
   return { goal, run: [send, op], withinSeconds: 30, takes: { p50Seconds: 5, p90Seconds: 60 } }
 }
 
-/** The file that is meant on this host. @throws Mistake, Undecided */
+/** Selects the source file for this host when `source` contains an expression. @throws StepError, UndecidedError */
 function withSource({ sourceOf, ...spec }: FileSpec, { read }: Site, at: Mistake['path']): FileSpec {
   if (sourceOf === undefined) return spec
   const here = [...at, 'source']
   const name = read.text(sourceOf.name, here)
   const source = sourceOf.files.find(({ file }) => file === name)
-  // It depends on a machine that was not seen: the name with its open places stands for the text.
+  // The file name depends on an unknown machine, so show the unresolved name in place of the content.
   if (source === undefined && 'unseen' in read) return { ...spec, content: name }
   if (source === undefined)
     throw new Mistake(
@@ -136,22 +135,22 @@ function withSource({ sourceOf, ...spec }: FileSpec, { read }: Site, at: Mistake
   return { ...spec, source }
 }
 
-/** Puts a text into its place. Texts with secrets are for root alone unless a mode is given. */
+/** Builds a step that writes a text file. The default mode is 0600 if the text contains a secret, else 0644. */
 export function written(
   content: Value,
   spec: Parameters<typeof placing>[0] & Pick<FileSpec, 'validate'>,
-  site: Site,
+  context: Site,
   at: Mistake['path'],
 ): Deed {
-  const isOpen = typeof content === 'string' || 'file' in content || isLater(content)
-  const place = placing(spec, isOpen ? '0644' : '0600', site, at, absoluteFile)
+  const isPublic = typeof content === 'string' || 'file' in content || isLater(content)
+  const target = placing(spec, isPublic ? '0644' : '0600', context, at, absoluteFile)
   return {
-    goal: [fileSays(place, content, site.host)],
+    goal: [fileSays(target, content, context.host)],
     run: [
       ...(spec.validate === undefined
-        ? [{ write: place.path, content, mode: place.mode }]
-        : testedWrite(place, content, spec.validate, site, [...at, 'validate'])),
-      ...handOver(place),
+        ? [{ write: target.path, content, mode: target.mode }]
+        : testedWrite(target, content, spec.validate, context, [...at, 'validate'])),
+      ...handOver(target),
     ],
     withinSeconds: 5,
     takes: { p50Seconds: 1, p90Seconds: 3 },
@@ -164,7 +163,7 @@ export const file: Action<FileSpec> = {
   care: 'An existing file is replaced atomically.',
   facts: [linkFact, othersFact],
   deed: fileDeed,
-  touches: deed => touchedByPrune(deed) ?? { goalPaths: true },
+  touches: draft => touchedByPrune(draft) ?? { goalPaths: true },
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
   answer: (line, host, estate) => answerLinks(line, host, estate) ?? answerOthers(line, host, estate),
 }

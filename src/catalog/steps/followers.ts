@@ -5,18 +5,18 @@ import { askNotes } from './forgotten.ts'
 import { makeSteps } from './make.ts'
 import { owedName } from './onChange.ts'
 
-/** The steps that are not chosen and follow a change, with what is owed to them already. */
+/** Lists the `onChange` steps that `--only` leaves out, each with the run since which it has been pending, if any. */
 export function followers(topology: Topology, facts: Facts): readonly Follower[] {
   const notes = new Map(
     askNotes(topology).flatMap(question => Object.entries(answerTo(question, facts) ?? {})),
   )
-  return makeSteps(topology, facts).others.flatMap(one =>
-    one.spec.onChange === undefined
+  return makeSteps(topology, facts).others.flatMap(entry =>
+    entry.spec.onChange === undefined
       ? []
-      : one.steps.map(({ host }) => {
-          const owed = owedName(one, one.slug, host, topology.name)
+      : entry.steps.map(({ host }) => {
+          const owed = owedName(entry, entry.slug, host, topology.name)
           const since = notes.get(owed.slice(topology.name.length + 1))
-          return { owed, name: one.name, host, ...(since !== undefined && { since }) }
+          return { owed, name: entry.name, host, ...(since !== undefined && { since }) }
         }),
   )
 }

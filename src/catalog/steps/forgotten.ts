@@ -8,21 +8,24 @@ import { makeSteps } from './make.ts'
 import { type Notes, notesFact, oldNotesFact } from './owed.ts'
 import { find } from './pages.ts'
 
-/** What is owed on the hosts. Where no step has `onChange` there is mostly nothing, and that is no part of what a plan is made from. */
+/**
+ * Returns the queries for pending `onChange` notes. A playbook without `onChange` uses the volatile fact, which stays out of
+ * the plan's digest.
+ */
 export function askNotes({ name, steps = [] }: Topology): readonly Question<Notes>[] {
-  const follows = entriesOf(steps).some(({ spec }) => spec.onChange !== undefined)
+  const usesOnChange = entriesOf(steps).some(({ spec }) => spec.onChange !== undefined)
   const hosts = new Set(steps.flatMap(({ hosts }) => hosts))
-  return [...hosts].sort().map(host => ask(follows ? notesFact : oldNotesFact, host, { playbook: name }))
+  return [...hosts].sort().map(host => ask(usesOnChange ? notesFact : oldNotesFact, host, { playbook: name }))
 }
 
-/** Notes for steps that the playbook does not have any more. */
+/** Finds pending `onChange` notes whose step is no longer in the playbook. */
 function forgotten(
   topology: Topology,
   facts: Facts,
 ): readonly { readonly host: HostName; readonly step: string; readonly run: string }[] {
   const questions = askNotes(topology)
   if (questions.length === 0) return []
-  const known = new Set(
+  const expectedNotes = new Set(
     makeSteps(topology, facts).made.flatMap(({ slug, spec: { hosts, onChange, drain } }) =>
       onChange === undefined && drain === undefined
         ? []
@@ -31,7 +34,7 @@ function forgotten(
   )
   return questions.flatMap(question =>
     Object.entries(answerTo(question, facts) ?? {})
-      .filter(([step]) => !known.has(step))
+      .filter(([step]) => !expectedNotes.has(step))
       .map(([step, run]) => ({ host: question.host, step, run })),
   )
 }
@@ -43,7 +46,6 @@ export function forgottenFindings(topology: Topology, facts: Facts): readonly Fi
   })
 }
 
-/** Steps that take these notes away. */
 export function forgetSteps(topology: Topology, facts: Facts): readonly Step[] {
   return forgotten(topology, facts).map(({ host, step }): Step => {
     const owed = `${topology.name}/${step}`

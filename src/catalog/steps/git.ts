@@ -14,11 +14,11 @@ const LOOK_NAME = 'runbook-step-git'
 const REMOTE_BRANCH = 'refs/remotes/origin/'
 const SET_NAME = 'runbook-step-git-set'
 
-/** Whoever owns a checkout is asked as that user: git refuses those of others. */
+/** Defines `as`, which runs a command as the checkout's owner. git refuses repositories that belong to another user. */
 const AS = `owner=$(LC_ALL=C stat -c %U -- "$path" 2>/dev/null) || owner=
 as() { if [ -z "$owner" ] || [ "$(id -un)" = "$owner" ]; then "$@"; else runuser -u "$owner" -- "$@"; fi; }`
 
-/** Words: path, address, commit or tag. */
+/** Compares a checkout with the wanted revision. Arguments: path, URL, commit or tag. */
 const LOOK = `path=$1 url=$2 version=$3
 if ! said=$(LC_ALL=C stat -c %F -- "$path" 2>&1); then
   case $said in *'No such file or directory'*) echo none; exit ;; *) echo "$said" >&2; exit 3 ;; esac
@@ -32,7 +32,7 @@ changed=$(as git -C "$path" status --porcelain --untracked-files=no) || exit
 from=$(as git -C "$path" config remote.origin.url)
 if [ "$now" = "$wanted" ] && [ "$from" = "$url" ] && [ -z "$changed" ]; then echo same; else echo other; fi`
 
-/** Words: path, address, commit or tag, owner or nothing. Changes that somebody made there are never thrown away. */
+/** Checks out a revision, and fails rather than discard local changes. Arguments: path, URL, commit or tag, owner (optional). */
 const SET = `path=$1 url=$2 version=$3 new=$4
 command -v git >/dev/null || { echo 'git is not on this host' >&2; exit 3; }
 export GIT_TERMINAL_PROMPT=0
@@ -60,8 +60,8 @@ fi
 as git -C "$path" -c advice.detachedHead=false checkout -q --detach "$version"`
 
 /**
- * Words: address, branch, path, owner or nothing. Asked as whoever will fetch it. On a host that gets its git only later, a server on the web is
- * asked in git's own words [git-scm.com: gitprotocol-http].
+ * Prints the newest commit of a branch. Arguments: URL, branch, path, owner (optional). Runs as the user that will fetch. If
+ * git is not installed yet, queries an HTTP remote with curl [git-scm.com: gitprotocol-http].
  */
 const BRANCH = `url=$1 branch=$2 path=$3 new=$4
 case $branch in HEAD) ref=HEAD ;; *) ref=refs/heads/$branch ;; esac
@@ -99,7 +99,7 @@ export const branchFact: Fact<Branch> = {
   },
 }
 
-/** Whether a checkout is at a commit, without changes. */
+/** Reports whether a checkout is at the wanted commit and has no local changes. */
 export const gitFact: Fact<'same' | 'other'> = {
   name: 'step.git',
   about:
@@ -109,13 +109,12 @@ export const gitFact: Fact<'same' | 'other'> = {
     argv: ['sh', '-c', LOOK, LOOK_NAME, ...['path', 'url', 'version'].map(name => textArg(args, name))],
   }),
   parse({ code, stdout }) {
-    const said = stdout.trim()
+    const output = stdout.trim()
     if (code !== 0) return undefined
-    return said === 'none' ? null : said === 'same' || said === 'other' ? said : undefined
+    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
   },
 }
 
-/** A checkout at one commit. @throws Mistake, Undecided */
 function gitDeed(spec: GitSpec, { host, read, facts = new Map() }: Site, at: Mistake['path']): Deed {
   const path = absolute(read.text(spec.path, [...at, 'path']), [...at, 'path'])
   const url = read.text(spec.url, [...at, 'url'])
@@ -142,7 +141,7 @@ function gitDeed(spec: GitSpec, { host, read, facts = new Map() }: Site, at: Mis
       "a checkout has either 'version' or 'branch'",
       'version: a tag or a commit; branch: its newest commit',
     )
-  const meant =
+  const revision =
     branch !== undefined
       ? newestOf(
           branch,
@@ -156,12 +155,12 @@ function gitDeed(spec: GitSpec, { host, read, facts = new Map() }: Site, at: Mis
         : `refs/tags/${version?.replace(/^refs\/tags\//, '') ?? ''}`
   return {
     goal: [
-      { fact: gitFact.name, host, args: { path, url, version: meant }, is: 'same' },
+      { fact: gitFact.name, host, args: { path, url, version: revision }, is: 'same' },
       ...(owner === '' ? [] : [{ fact: 'step.path', host, args: { path }, is: { owner } }]),
     ],
     run: [
       {
-        // The branch is for people.
+        // The script ignores the branch argument, which is only there for readers of the plan.
         exec: {
           argv: [
             'sh',
@@ -170,7 +169,7 @@ function gitDeed(spec: GitSpec, { host, read, facts = new Map() }: Site, at: Mis
             SET_NAME,
             path,
             url,
-            meant,
+            revision,
             owner,
             ...(branch === undefined ? [] : [branch]),
           ],
@@ -183,7 +182,6 @@ function gitDeed(spec: GitSpec, { host, read, facts = new Map() }: Site, at: Mis
   }
 }
 
-/** @throws Mistake */
 function refName(name: string, at: Mistake['path']): string {
   if (/^([0-9a-f]{40}|(refs\/tags\/)?[A-Za-z0-9][A-Za-z0-9._/-]*)$/.test(name) && !name.includes('..'))
     return name
@@ -192,21 +190,21 @@ function refName(name: string, at: Mistake['path']): string {
 }
 
 /**
- * Returns the commit that a branch is at. On a host without git, returns the branch: an earlier step may install git.
- * @param isForPeople where nobody asked the repository, the branch itself will do
- * @throws Mistake, Undecided
+ * Returns the commit that a branch is at. On a host without git, returns the branch, because an earlier step may install git.
+ * @param isDisplayOnly return the branch as well if the repository was not queried
+ * @throws StepError, UndecidedError
  */
 function newestOf(
   branch: string,
   ref: FactRef,
   facts: Facts,
-  isForPeople: boolean,
+  isDisplayOnly: boolean,
   at: Mistake['path'],
 ): string {
-  const seen = answerTo<Branch>(ref, facts)
-  if (seen ? seen.lacksGit : isForPeople) return REMOTE_BRANCH + branch
-  if (!seen) throw new Undecided(`${ref.host} has to ask the repository where '${branch}' is`, ref)
-  if (seen.commit !== '') return seen.commit
+  const answer = answerTo<Branch>(ref, facts)
+  if (answer ? answer.lacksGit : isDisplayOnly) return REMOTE_BRANCH + branch
+  if (!answer) throw new Undecided(`${ref.host} has to ask the repository where '${branch}' is`, ref)
+  if (answer.commit !== '') return answer.commit
   throw new Mistake(
     'RB0907',
     [...at, 'branch'],
@@ -234,7 +232,7 @@ export function findUnpinnedBranch(check: Check, path: Finding['path']): readonl
   ]
 }
 
-/** Checkouts on the twin are files that say what they are of. */
+/** Simulates a checkout as a `.git/HEAD` file that holds the URL and the revision. */
 const answerGit: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   if (script?.name === BRANCH_NAME)

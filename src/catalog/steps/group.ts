@@ -7,28 +7,27 @@ import { Mistake } from './mistake.ts'
 import { accountName } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
 
-/** Words: name, group id or nothing, options of groupadd. */
+/** Creates a group or changes its id. Arguments: name, group id (optional), options of groupadd. */
 const SET = `name=$1 gid=$2
 shift 2
 if ! getent group "$name" >/dev/null; then groupadd "$@" "$name"
 elif [ -n "$gid" ]; then groupmod --gid "$gid" "$name"
 fi`
 
-/** A group of the host: null, or its id. `getent` also asks the directory services that the host uses. */
+/** The id of a group, or null if it does not exist. `getent` also queries directory services such as LDAP. */
 export const groupFact: Fact<{ readonly gid: number }> = {
   name: 'step.group',
   about: 'A group on the host, args {name}: null, or {gid}.',
   scope: 'host',
   probe: args => ({ argv: ['getent', 'group', textArg(args, 'name')] }),
   parse({ code, stdout }) {
-    // 2: it is in no database [man getent].
+    // Exit code 2 means that the group was not found [man getent].
     if (code === 2) return null
     const [, gid] = /^[^:\n]+:[^:\n]*:(\d+):/.exec(stdout) ?? []
     return code === 0 && gid !== undefined ? { gid: Number(gid) } : undefined
   },
 }
 
-/** A group of the hosts. Its members are told by their users. @throws Mistake */
 function groupDeed(spec: GroupSpec, { host, read }: Site, at: Mistake['path']): Deed {
   const name = accountName(read.text(spec.name, [...at, 'name']), [...at, 'name'])
   const takes = { p50Seconds: 1, p90Seconds: 2 }
@@ -46,14 +45,14 @@ function groupDeed(spec: GroupSpec, { host, read }: Site, at: Mistake['path']): 
     run: [{ exec: { argv: ['sh', '-c', SET, 'runbook-step-group', ...words] }, timeoutSeconds: 30 }],
     withinSeconds: 5,
     takes,
-    // With an id it may have been there before, with another one.
+    // No undo if a gid is given, because the group may have existed before with another id.
     ...(gid === undefined && {
       undo: { goal: [{ ...check, is: null }], run: [remove], withinSeconds: 5 },
     }),
   }
 }
 
-/** Groups on the twin. Every user has one of his own name. */
+/** Simulates groups. Every simulated user also has a group of the same name. */
 const answerGroups: Answer = (line, host, estate) => {
   const { groups = {}, users } = pretended(estate, host)
   const script = scriptOf(line)
@@ -71,9 +70,9 @@ const answerGroups: Answer = (line, host, estate) => {
   }
   if (script?.name !== 'runbook-step-group') return undefined
   const [name = '', gid = ''] = script.words
-  const own = pretend(estate, host)
-  const next = 1000 + Object.keys(groups).length
-  own.groups = { ...groups, [name]: gid === '' ? (groups[name] ?? next) : Number(gid) }
+  const simulated = pretend(estate, host)
+  const nextGid = 1000 + Object.keys(groups).length
+  simulated.groups = { ...groups, [name]: gid === '' ? (groups[name] ?? nextGid) : Number(gid) }
   return exit(0)
 }
 
@@ -83,7 +82,7 @@ export const group: Action<GroupSpec> = {
   care: "Files keep the old number when a group gets another id. A group that is some user's own cannot be removed.",
   facts: [groupFact],
   deed: groupDeed,
-  touches: deed => ({ names: goalArguments(deed, 'name'), paths: ['/etc/group', '/etc/gshadow'] }),
+  touches: draft => ({ names: goalArguments(draft, 'name'), paths: ['/etc/group', '/etc/gshadow'] }),
   deletesData: spec => spec.state === 'absent',
   answer: answerGroups,
 }

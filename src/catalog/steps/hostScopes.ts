@@ -7,7 +7,7 @@ import { type HostValues, valuesOf } from './values.ts'
 
 export type FactValues = Pick<Scope, 'facts' | 'failedFacts'>
 
-/** What each host's expressions and templates see, each made once. */
+/** Builds and caches the variables that each host's expressions and templates can use. */
 export class HostScopes {
   readonly #topology: Topology
   readonly #facts: Facts
@@ -16,7 +16,7 @@ export class HostScopes {
   readonly #hosts: readonly HostView[]
   readonly #factsOn: (host: HostName) => FactValues
 
-  /** @param factsOn what the playbook's own questions gave. Absent: nothing can read them */
+  /** @param factsOn returns the values of a host's playbook facts. By default `facts` is unavailable */
   constructor(topology: Topology, facts: Facts, factsOn: (host: HostName) => FactValues = () => ({})) {
     this.#topology = topology
     this.#facts = facts
@@ -30,12 +30,12 @@ export class HostScopes {
   of(host: HostName): Scope {
     const known = this.#scopes.get(host)
     if (known !== undefined) return known
-    const own = this.#topology.hosts[host]
-    if (own === undefined) throw new Error(`no host is called ${host}`)
+    const definition = this.#topology.hosts[host]
+    if (definition === undefined) throw new Error(`no host is called ${host}`)
     const { roles } = this.#topology
     const machine = machineOf(host, this.#facts)
     const made: Scope = {
-      host: viewOf(own),
+      host: viewOf(definition),
       machine,
       ...this.#valuesOn(host),
       ...this.#factsOn(host),
@@ -50,10 +50,10 @@ export class HostScopes {
     const known = this.#values.get(host)
     if (known !== undefined) return known
     const { hosts, roles, hostVars } = this.#topology
-    const own = hosts[host]
-    if (own === undefined) throw new Error(`no host is called ${host}`)
+    const definition = hosts[host]
+    if (definition === undefined) throw new Error(`no host is called ${host}`)
     const made = valuesOf(this.#topology.vars ?? {}, hostVars?.[host], {
-      host: viewOf(own),
+      host: viewOf(definition),
       machine: machineOf(host, this.#facts),
       ...this.#factsOn(host),
       hosts: plainViews(hosts),
@@ -63,19 +63,17 @@ export class HostScopes {
     return made
   }
 
-  /** Worked out when somebody asks, and left out where all of a host is printed, as it was before hosts had values. */
+  /** Adds a lazy `vars` property. The property is not enumerable, so a template that prints a whole host omits it. */
   #withValues(view: HostView): HostView {
     const get = (): Named => this.#valuesOn(view.name).vars
     return Object.defineProperty({ ...view }, 'vars', { get, enumerable: false })
   }
 }
 
-/** What one host's expressions and templates see. */
 export function scopeOf(topology: Topology, host: HostName, facts: Facts): Scope {
   return new HostScopes(topology, facts).of(host)
 }
 
-/** Every step on every host sees all hosts: the views of a playbook's hosts are made once. */
 const views = new WeakMap<Topology['hosts'], readonly HostView[]>()
 
 function plainViews(hosts: Topology['hosts']): readonly HostView[] {

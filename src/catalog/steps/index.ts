@@ -17,13 +17,12 @@ import { findings, rules } from './rules.ts'
 import { hasStepTools } from './tools.ts'
 
 /**
- * The person's own steps, put among those of the products. A playbook that has some needs `loadStepTools()` before it is
- * checked or compiled.
- * @param products all others, in order of need
+ * Wraps the playbook's `steps:` as a product. Await `loadStepTools()` before checking or compiling a playbook that has steps.
+ * @param products all other products, in dependency order
  */
 export function ownSteps(products: readonly Product[]): Product {
-  const placed = (topology: Topology, known: Facts): Placement =>
-    placeOwn(topology, known, productSteps(topology, products, known), products)
+  const placed = (topology: Topology, knownFacts: Facts): Placement =>
+    placeOwn(topology, knownFacts, productSteps(topology, products, knownFacts), products)
   return {
     name: 'steps',
     wanted: topology => (topology.steps ?? []).length > 0,
@@ -35,18 +34,18 @@ export function ownSteps(products: readonly Product[]): Product {
     status: () => [],
     rules: topology =>
       settle(topology, pages, [...rules(topology), ...(hasStepTools() ? placedRules(topology, placed) : [])]),
-    findings: (topology, known) => [
-      ...findings(topology, known),
-      ...(topology.only === undefined ? forgottenFindings(topology, known) : []),
-      ...placed(topology, known).findings.filter(({ code }) => code === 'RB0912'),
+    findings: (topology, knownFacts) => [
+      ...findings(topology, knownFacts),
+      ...(topology.only === undefined ? forgottenFindings(topology, knownFacts) : []),
+      ...placed(topology, knownFacts).findings.filter(({ code }) => code === 'RB0912'),
     ],
     pages,
     kinds,
     model,
-    place: ({ topology, facts: known }, made) => [
-      ...placeAll(topology, known, made, products),
-      // Of a part of the playbook nobody can say what the whole does not have any more.
-      ...(topology.only === undefined ? forgetSteps(topology, known) : []),
+    place: ({ topology, facts: knownFacts }, made) => [
+      ...placeAll(topology, knownFacts, made, products),
+      // With `--only`, a note may belong to a step that was merely not selected, so nothing is cleaned up.
+      ...(topology.only === undefined ? forgetSteps(topology, knownFacts) : []),
     ],
     followers,
   }
@@ -54,42 +53,42 @@ export function ownSteps(products: readonly Product[]): Product {
 
 function placeAll(
   topology: Topology,
-  known: Facts,
-  made: readonly ProductSteps[],
-  others: readonly Product[],
+  knownFacts: Facts,
+  stepsByProduct: readonly ProductSteps[],
+  products: readonly Product[],
 ): readonly Step[] {
-  const { made: own } = makeSteps(topology, known)
-  const isLast = new Set(
-    own.flatMap(({ spec, steps }) =>
+  const { made: expanded } = makeSteps(topology, knownFacts)
+  const lastStepIds = new Set(
+    expanded.flatMap(({ spec, steps }) =>
       spec.before === undefined && spec.after === undefined ? steps.map(({ id }) => id) : [],
     ),
   )
-  const quorums = (): readonly Quorum[] => others.flatMap(one => one.quorums(topology, known))
+  const quorums = (): readonly Quorum[] => products.flatMap(product => product.quorums(topology, knownFacts))
   return placeOwn(
     topology,
-    known,
-    made.filter(({ name }) => name !== 'steps'),
-    others,
+    knownFacts,
+    stepsByProduct.filter(({ name }) => name !== 'steps'),
+    products,
   ).steps.map(step =>
-    amongOthers(step, topology, known, quorums, isLast.has(step.id) && topology.only === undefined),
+    amongOthers(step, topology, knownFacts, quorums, lastStepIds.has(step.id) && topology.only === undefined),
   )
 }
 
-/** Own steps among those of products, each with the steps after which all that it uses is known. */
+/** Inserts the playbook's steps among the products' steps, and links them to the facts that they wait for. */
 function placeOwn(
   topology: Topology,
-  known: Facts,
-  made: readonly ProductSteps[],
-  others: readonly Product[],
+  knownFacts: Facts,
+  stepsByProduct: readonly ProductSteps[],
+  products: readonly Product[],
 ): Placement {
-  const { made: own } = makeSteps(topology, known)
-  const kinds = (): ReadonlySet<string> => kindsOf(topology, others)
-  const { steps, findings } = place(made, own, kinds)
-  const after = withAnswers(steps, own, made, topology, kinds)
-  return { steps: after.steps, findings: [...findings, ...after.findings] }
+  const { made: expanded } = makeSteps(topology, knownFacts)
+  const kinds = (): ReadonlySet<string> => kindsOf(topology, products)
+  const { steps, findings } = place(stepsByProduct, expanded, kinds)
+  const linked = withAnswers(steps, expanded, stepsByProduct, topology, kinds)
+  return { steps: linked.steps, findings: [...findings, ...linked.findings] }
 }
 
-/** Kinds of steps that the plan of bare hosts has. */
+/** Returns the step kinds that the products would plan for empty hosts. */
 function kindsOf(topology: Topology, products: readonly Product[]): ReadonlySet<string> {
   return new Set(
     productSteps(topology, products, new Map()).flatMap(({ steps }) => steps.map(({ kind }) => kind)),
@@ -98,12 +97,12 @@ function kindsOf(topology: Topology, products: readonly Product[]): ReadonlySet<
 
 function placedRules(
   topology: Topology,
-  placed: (topology: Topology, facts: Facts) => Placement,
+  placeSteps: (topology: Topology, facts: Facts) => Placement,
 ): readonly Finding[] {
   try {
-    return placed(topology, new Map()).findings
+    return placeSteps(topology, new Map()).findings
   } catch {
-    // A playbook with other errors may have no plan at all; those errors are told by who found them.
+    // A playbook with other errors may have no plan at all. Other rules report those errors.
     return []
   }
 }

@@ -11,84 +11,84 @@ import { type Reader, readerOf } from './words.ts'
 
 type Path = Mistake['path']
 
-/** An entry of the playbook for one item of each loop around it. */
+/** A playbook step for one combination of items of its enclosing loops. */
 export interface Instance {
   readonly entry: Entry
-  /** With what tells its items apart: 'Account ann'. */
+  /** The step's name including its loop items, such as 'Account ann'. */
   readonly name: string
-  /** What tells the items of each loop around it, the outermost first. */
+  /** The label of the current item of each enclosing loop, outermost first. */
   readonly items: readonly string[]
-  /** Of steps in files of their own: the steps that use these, as 'node-exporter.'. */
+  /** Id prefix from the enclosing `uses` steps, such as 'node-exporter.'. */
   readonly prefix: string
-  /** What it sees on each host that has these items. */
+  /** The variables in scope on each host that has these items. */
   readonly scopes: ReadonlyMap<HostName, Scope>
 }
 
 export interface Looping {
   readonly language: Language
   readonly scopeOf: (host: HostName) => Scope
-  /** Where the value stands that a path below `vars` means on a host. */
+  /** Returns the playbook path at which a host's variable is defined. */
   readonly pathOf: (host: HostName, name: string) => Path
   readonly mistaken: (path: Path, error: Mistake) => void
-  /** A list that cannot be known yet. */
+  /** Reports a list or condition that cannot be evaluated until a host has answered. */
   readonly open: (path: Path, host: HostName, why: Undecided) => void
 }
 
-/** Items around a step: what they add to its name, and what each host sees. */
+/** The current loop items: their labels for step names, and the variables in scope on each host. */
 interface Frame {
   readonly labels: readonly string[]
   readonly prefix: string
-  /** The same, with those beyond the file of the step. */
+  /** Like `labels`, but including loops outside the current `uses` file. */
   readonly items: readonly string[]
   readonly scopes: ReadonlyMap<HostName, Scope>
 }
 
-/** Every entry as often as its loops say, in the order of the playbook; groups go through all their steps for one item after another. */
-export function instancesOf(specs: readonly StepSpec[], looping: Looping): readonly Instance[] {
+/** Expands `forEach` and `uses`, in playbook order. A looped group runs all its steps for one item before the next item. */
+export function instancesOf(specs: readonly StepSpec[], loopContext: Looping): readonly Instance[] {
   const hosts = [...new Set(specs.flatMap(spec => spec.hosts))]
-  const scopes = new Map(hosts.map(host => [host, looping.scopeOf(host)]))
-  return within(specs, [], [], { labels: [], items: [], prefix: '', scopes }, looping)
+  const scopes = new Map(hosts.map(host => [host, loopContext.scopeOf(host)]))
+  return within(specs, [], [], { labels: [], items: [], prefix: '', scopes }, loopContext)
 }
 
 function within(
   specs: readonly StepSpec[],
-  above: Path,
+  parentPath: Path,
   groups: readonly StepSpec[],
   frame: Frame,
-  looping: Looping,
+  loopContext: Looping,
 ): readonly Instance[] {
   return specs.flatMap((spec, i): readonly Instance[] => {
-    const entry: Entry = { spec, path: [...above, 'steps', i], groups }
+    const entry: Entry = { spec, path: [...parentPath, 'steps', i], groups }
     const frames =
-      spec.forEach === undefined ? [here(spec, frame)] : framesOf(entry, spec.forEach, frame, looping)
-    return frames.flatMap((one): readonly Instance[] =>
+      spec.forEach === undefined ? [here(spec, frame)] : framesOf(entry, spec.forEach, frame, loopContext)
+    return frames.flatMap((itemFrame): readonly Instance[] =>
       spec.steps === undefined
-        ? named(entry, one)
-        : within(spec.steps, entry.path, [...groups, spec], used(entry, one, looping), looping),
+        ? named(entry, itemFrame)
+        : within(spec.steps, entry.path, [...groups, spec], used(entry, itemFrame, loopContext), loopContext),
     )
   })
 }
 
-/** What the steps of a file see: its values, and neither those of the playbook nor an item. */
-function used(entry: Entry, frame: Frame, looping: Looping): Frame {
+/** Returns the frame for the steps of a `uses` file, which see only that file's variables and no loop item. */
+function used(entry: Entry, frame: Frame, loopContext: Looping): Frame {
   const { spec, path, groups } = entry
   const { uses } = spec
   if (uses === undefined) return frame
   const name = nameOf(entry, frame)
   const scopes = new Map<HostName, Scope>()
   for (const [host, scope] of frame.scopes) {
-    const read = readerOf(languageIn(scope, looping.language), scope)
+    const read = readerOf(languageIn(scope, loopContext.language), scope)
     const open = [...(scope.open ?? [])]
     const later = [...(scope.later ?? [])]
     try {
       const holds = [...sameFile(groups), spec].every(({ when }) => {
         if (when === undefined) return true
         try {
-          const one = read.later(when, ['when'])
-          return one === undefined ? read.condition(when, ['when']) : later.push(one) > 0
+          const deferred = read.later(when, ['when'])
+          return deferred === undefined ? read.condition(when, ['when']) : later.push(deferred) > 0
         } catch (error) {
           if (!(error instanceof Undecided)) throw error
-          looping.open(path, host, error)
+          loopContext.open(path, host, error)
           return open.push(when.trim()) > 0
         }
       })
@@ -101,8 +101,8 @@ function used(entry: Entry, frame: Frame, looping: Looping): Frame {
       const values = fill(uses.vars, given, around, pathOf)
       scopes.set(host, { ...around, ...values, open, later, pathOf })
     } catch (error) {
-      if (error instanceof Undecided) looping.open(path, host, error)
-      else if (error instanceof Mistake) looping.mistaken([...path, ...error.path], error)
+      if (error instanceof Undecided) loopContext.open(path, host, error)
+      else if (error instanceof Mistake) loopContext.mistaken([...path, ...error.path], error)
       else throw error
     }
   }
@@ -119,34 +119,34 @@ function here({ hosts }: StepSpec, frame: Frame): Frame {
   return { ...frame, scopes }
 }
 
-/** One for each item that any host has, in the order in which they come up. */
-function framesOf(entry: Entry, forEach: Json, frame: Frame, looping: Looping): readonly Frame[] {
+/** Returns one frame per distinct loop item across all hosts, in order of first appearance. */
+function framesOf(entry: Entry, forEach: Json, frame: Frame, loopContext: Looping): readonly Frame[] {
   const { spec, path } = entry
   const frames = new Map<string, Map<HostName, Scope>>()
   for (const [host, scope] of here(spec, frame).scopes) {
-    const seen = new Set<string>()
+    const usedLabels = new Set<string>()
     const fail = (error: unknown, where?: Path): void => {
       if (error instanceof Undecided) {
-        looping.open(path, host, error)
-        // One step stands for all.
+        loopContext.open(path, host, error)
+        // The list is unknown, so a single placeholder step represents all its items.
         const itemsOf = typeof forEach === 'string' ? forEach : JSON.stringify(forEach)
         frames.set('', (frames.get('') ?? new Map<HostName, Scope>()).set(host, { ...scope, itemsOf }))
-      } else if (error instanceof Mistake) looping.mistaken(where ?? [...path, ...error.path], error)
+      } else if (error instanceof Mistake) loopContext.mistaken(where ?? [...path, ...error.path], error)
       else throw error
     }
     try {
-      if (!applies(entry, scope, looping)) continue
-      for (const { item, at } of itemsOf(forEach, scope, looping)) {
-        const pathOf = scope.pathOf ?? ((name: string) => looping.pathOf(host, name))
+      if (!applies(entry, scope, loopContext)) continue
+      for (const { item, at } of itemsOf(forEach, scope, loopContext)) {
+        const pathOf = scope.pathOf ?? ((name: string) => loopContext.pathOf(host, name))
         const where = placeOf(forEach, at, path, pathOf)
         try {
           const inner: Scope = { ...scope, item, itemAt: where }
-          const label = labelOf(entry, inner, looping)
-          if (seen.has(label)) {
+          const label = labelOf(entry, inner, loopContext)
+          if (usedLabels.has(label)) {
             const message = `two items give the step '${[spec.name, ...frame.labels, label].join(' ')}'`
             throw new Mistake('RB0931', [], message, 'put what tells them apart into its name')
           }
-          seen.add(label)
+          usedLabels.add(label)
           const onHosts = frames.get(label) ?? new Map<HostName, Scope>()
           frames.set(label, onHosts.set(host, inner))
         } catch (error) {
@@ -165,29 +165,29 @@ function framesOf(entry: Entry, forEach: Json, frame: Frame, looping: Looping): 
   }))
 }
 
-/** Whether a condition that asks no item holds: a host for which it does not need not have the list. */
+/** Evaluates a `when` that does not use `item` before the loop, so that excluded hosts do not need the list. */
 function applies({ spec: { when } }: Entry, scope: Scope, { language }: Looping): boolean {
   if (when === undefined || asksItem(when)) return true
   const read = readerOf(languageIn(scope, language), scope)
   return read.later(when, ['when']) !== undefined || read.condition(when, ['when'])
 }
 
-/** Within a loop there is an `item`, and a file of steps has values of its own. */
+/** Selects the language for a scope: with `item` inside a loop, and untyped inside a `uses` file. */
 export function languageIn({ item, itemsOf, pathOf }: Scope, language: Language): Language {
-  const own = pathOf === undefined ? language : looseLanguage()
-  return item === undefined && itemsOf === undefined ? own : own.looped
+  const base = pathOf === undefined ? language : looseLanguage()
+  return item === undefined && itemsOf === undefined ? base : base.looped
 }
 
-export function asksItem(words: string): boolean {
-  return /\bitem\b/.test(words)
+export function asksItem(text: string): boolean {
+  return /\bitem\b/.test(text)
 }
 
-/** A value of the playbook with all that stands in `${{ … }}`. */
+/** Evaluates every `${{ … }}` in a nested value. */
 function filled(value: Json, read: Reader, path: Path): Data {
   if (typeof value !== 'object' || value === null) return read.plain(value, path)
-  if (Array.isArray(value)) return (value as readonly Json[]).map((one, i) => filled(one, read, [...path, i]))
+  if (Array.isArray(value)) return (value as readonly Json[]).map((child, i) => filled(child, read, [...path, i]))
   return Object.fromEntries(
-    Object.entries(value).map(([name, one]) => [name, filled(one, read, [...path, name])]),
+    Object.entries(value).map(([name, child]) => [name, filled(child, read, [...path, name])]),
   )
 }
 
@@ -211,7 +211,7 @@ function itemsOf(
   throw new Mistake('RB0905', ['forEach'], message, 'as in ${{ vars.users }}')
 }
 
-/** An item is shown where it stands: mostly in a value, maybe in another file. */
+/** Returns the playbook path of a loop item for error messages. The item is often defined under `vars`. */
 function placeOf(forEach: Json, at: string | number, path: Path, pathOf: (name: string) => Path): Path {
   const [, name, more = ''] =
     typeof forEach === 'string' ? (/^\$\{\{\s*vars\.(\w+)((?:\.\w+)*)\s*\}\}$/.exec(forEach) ?? []) : []
@@ -219,12 +219,12 @@ function placeOf(forEach: Json, at: string | number, path: Path, pathOf: (name: 
   return typeof forEach === 'string' ? [...path, 'forEach'] : [...path, 'forEach', at]
 }
 
-/** What tells an item from the others in the name of its step; '' where the name says it itself. */
+/** Returns the label that distinguishes an item in step names. If the step's name uses `item`, the label is that evaluated name. */
 function labelOf({ spec }: Entry, scope: Scope, { language }: Looping): string {
   const { item = null } = scope
   if (asksItem(spec.name)) return readerOf(languageIn(scope, language), scope).text(spec.name, ['name'])
-  const own = isMap(item) ? (item['name'] ?? item['key'] ?? item['path']) : item
-  if (typeof own === 'string' || typeof own === 'number' || typeof own === 'boolean') return String(own)
+  const label = isMap(item) ? (item['name'] ?? item['key'] ?? item['path']) : item
+  if (typeof label === 'string' || typeof label === 'number' || typeof label === 'boolean') return String(label)
   const help = `say in its name what does, as in '${spec.name} \${{ item.id }}'`
   throw new Mistake('RB0931', [], "this item has no 'name', 'key' or 'path' that would tell its step", help)
 }
@@ -235,7 +235,7 @@ function named(entry: Entry, frame: Frame): readonly Instance[] {
 }
 
 function nameOf({ spec }: Entry, { labels }: Frame): string {
-  const isTold = spec.forEach !== undefined && asksItem(spec.name) && labels.length > 0
+  const nameIncludesItem = spec.forEach !== undefined && asksItem(spec.name) && labels.length > 0
   const [last = '', ...outer] = [...labels].reverse()
-  return isTold ? [last, ...outer.reverse()].join(' ') : [spec.name, ...labels].join(' ')
+  return nameIncludesItem ? [last, ...outer.reverse()].join(' ') : [spec.name, ...labels].join(' ')
 }

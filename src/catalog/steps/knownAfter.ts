@@ -11,52 +11,52 @@ import { Mistake } from './mistake.ts'
 import { find } from './pages.ts'
 import type { Placement } from './place.ts'
 
-/** A fact that has an answer only after some steps. */
+/** A playbook fact with `after`, which has a value only once certain steps have run. */
 interface Late {
   readonly name: string
   readonly after: string
-  /** All steps after which it is told on this host. */
+  /** The steps that must finish before the fact can be read on this host. */
   readonly steps: readonly StepId[]
 }
 
 /**
- * The same steps. Those that use a fact with `after` name the steps that it is known after, and have to come after them.
- * @param kinds every kind of step that plans of this playbook may have
+ * Sets `knownAfter` on steps that use a fact with `after`, and reports steps that use such a fact too early.
+ * @param kinds returns every step kind that a plan of this playbook can contain
  */
 export function withAnswers(
-  all: readonly Step[],
-  own: readonly MadeSteps[],
+  allSteps: readonly Step[],
+  expanded: readonly MadeSteps[],
   products: readonly ProductSteps[],
   topology: Topology,
   kinds: () => ReadonlySet<string>,
 ): Placement {
   if (Object.values(topology.facts ?? {}).every(({ after }) => after === undefined))
-    return { steps: all, findings: [] }
-  const late = latesOf(all, own, products, topology)
-  const byId = new Map(all.map(step => [step.id, step]))
+    return { steps: allSteps, findings: [] }
+  const late = latesOf(allSteps, expanded, products, topology)
+  const byId = new Map(allSteps.map(step => [step.id, step]))
   const used = new Map<StepId, readonly Late[]>()
-  for (const step of all) {
-    const some = [...new Set(questionsIn([step.goal, step.run, step.onlyFor, step.undo]))].flatMap(
+  for (const step of allSteps) {
+    const lateFacts = [...new Set(questionsIn([step.goal, step.run, step.onlyFor, step.undo]))].flatMap(
       key => late.get(key) ?? [],
     )
-    if (some.length > 0) used.set(step.id, some)
+    if (lateFacts.length > 0) used.set(step.id, lateFacts)
   }
-  const early = own.flatMap(({ path, steps, name }) => {
+  const tooEarly = expanded.flatMap(({ path, steps, name }) => {
     const wrong = steps.flatMap(({ id }) => {
-      const some = used.get(id) ?? []
-      const before = some.length === 0 ? new Set<StepId>() : allBefore(id, byId)
-      return some.filter(one => one.steps.some(other => !before.has(other)))
+      const lateFacts = used.get(id) ?? []
+      const ancestors = lateFacts.length === 0 ? new Set<StepId>() : allBefore(id, byId)
+      return lateFacts.filter(fact => fact.steps.some(other => !ancestors.has(other)))
     })
     return wrong.slice(0, 1).map(fact => {
       const message = `'${name}' uses 'facts.${fact.name}', which is known only after '${fact.after}', and does not come after that`
       return find('RB0921', path, message, `put it after '${fact.after}'`)
     })
   })
-  const steps = all.map(step => {
-    const knownAfter = [...new Set((used.get(step.id) ?? []).flatMap(one => one.steps))]
+  const steps = allSteps.map(step => {
+    const knownAfter = [...new Set((used.get(step.id) ?? []).flatMap(fact => fact.steps))]
     return knownAfter.length === 0 ? step : { ...step, knownAfter }
   })
-  return { steps, findings: [...unknownNames(topology, products, kinds()), ...early] }
+  return { steps, findings: [...unknownNames(topology, products, kinds()), ...tooEarly] }
 }
 
 function unknownNames(
@@ -64,8 +64,8 @@ function unknownNames(
   products: readonly ProductSteps[],
   kinds: ReadonlySet<string>,
 ): readonly Finding[] {
-  const own = [...groupsOf(steps), ...entriesOf(steps)].map(({ spec }) => spec.name)
-  const names = [...new Set([...own, ...products.map(({ name }) => name), ...kinds])]
+  const stepNames = [...groupsOf(steps), ...entriesOf(steps)].map(({ spec }) => spec.name)
+  const names = [...new Set([...stepNames, ...products.map(({ name }) => name), ...kinds])]
   return Object.entries(facts).flatMap(([fact, { after }]) => {
     if (after === undefined || names.includes(after)) return []
     const message = `no step, group or product is called '${after}'`
@@ -74,56 +74,55 @@ function unknownNames(
   })
 }
 
-/** By the key of its question. */
+/** Indexes the facts with `after` by `factKey`. */
 function latesOf(
-  all: readonly Step[],
-  own: readonly MadeSteps[],
+  allSteps: readonly Step[],
+  expanded: readonly MadeSteps[],
   products: readonly ProductSteps[],
   topology: Topology,
 ): ReadonlyMap<string, Late> {
   const found = new Map<string, Late>()
   for (const [name, { after }] of Object.entries(topology.facts ?? {})) {
     if (after === undefined) continue
-    const makers = stepsCalled(after, all, own, products)
+    const producers = stepsCalled(after, allSteps, expanded, products)
     for (const ref of questionsOf(topology).get(name)?.values() ?? [])
-      if (!(ref instanceof Mistake)) found.set(factKey(ref), { name, after, steps: idsFor(ref.host, makers) })
+      if (!(ref instanceof Mistake)) found.set(factKey(ref), { name, after, steps: idsFor(ref.host, producers) })
   }
   return found
 }
 
-/** What is done on the host that is asked; where nothing is, all that is done elsewhere. */
-function idsFor(host: HostName, makers: readonly Step[]): readonly StepId[] {
-  const there = makers.filter(step => step.host === host)
-  return (there.length > 0 ? there : makers).map(({ id }) => id)
+/** Returns the producing steps on the given host, or all producing steps if that host has none. */
+function idsFor(host: HostName, producers: readonly Step[]): readonly StepId[] {
+  const onHost = producers.filter(step => step.host === host)
+  return (onHost.length > 0 ? onHost : producers).map(({ id }) => id)
 }
 
-/** A step or a group of the playbook, a product, or a kind of step. */
+/** Resolves the name of a playbook step, a group, a product or a step kind to its steps. */
 function stepsCalled(
   name: string,
-  all: readonly Step[],
-  own: readonly MadeSteps[],
+  allSteps: readonly Step[],
+  expanded: readonly MadeSteps[],
   products: readonly ProductSteps[],
 ): readonly Step[] {
-  const mine = own.filter(one => isCalled(one, name, { groups: [] })).flatMap(({ steps }) => steps)
-  if (mine.length > 0) return mine
-  return products.find(product => product.name === name)?.steps ?? all.filter(({ kind }) => kind === name)
+  const matching = expanded.filter(entry => isCalled(entry, name, { groups: [] })).flatMap(({ steps }) => steps)
+  if (matching.length > 0) return matching
+  return products.find(product => product.name === name)?.steps ?? allSteps.filter(({ kind }) => kind === name)
 }
 
-/** All questions in what a step does and what it is for. */
 function questionsIn(value: unknown): readonly string[] {
   if (typeof value !== 'object' || value === null) return []
   const { fact, host } = value as Partial<FactRef>
-  const own = typeof fact === 'string' && typeof host === 'string' ? [factKey(value as FactRef)] : []
-  return [...own, ...Object.values(value).flatMap(questionsIn)]
+  const keys = typeof fact === 'string' && typeof host === 'string' ? [factKey(value as FactRef)] : []
+  return [...keys, ...Object.values(value).flatMap(questionsIn)]
 }
 
 function allBefore(id: StepId, byId: ReadonlyMap<StepId, Step>): ReadonlySet<StepId> {
-  const seen = new Set<StepId>()
-  const open = [...(byId.get(id)?.needs ?? [])]
-  for (let one = open.pop(); one !== undefined; one = open.pop()) {
-    if (seen.has(one)) continue
-    seen.add(one)
-    open.push(...(byId.get(one)?.needs ?? []))
+  const ancestors = new Set<StepId>()
+  const pending = [...(byId.get(id)?.needs ?? [])]
+  for (let current = pending.pop(); current !== undefined; current = pending.pop()) {
+    if (ancestors.has(current)) continue
+    ancestors.add(current)
+    pending.push(...(byId.get(current)?.needs ?? []))
   }
-  return seen
+  return ancestors
 }

@@ -4,65 +4,65 @@ import { type Data, isLater, isList, isSecret, type Named, SecretMark } from './
 import { Mistake } from './mistake.ts'
 import type { Scope } from './scope.ts'
 
-/** A condition that can be worked out only when a step has run, with all that it reads. What is known only then stays a reference. */
+/** A condition to be evaluated at run time, with a snapshot of its inputs. Late inputs are stored as references. */
 export type Later = { readonly when: string; readonly seen: { readonly [name: string]: Json } }
 
-/** What an expression names: values under `vars`, facts ('' stands for any), and all at the top. */
+/** The inputs of an expression: `vars` members (`reads`), facts (`asks`, where '' means any) and top-level names. */
 interface Reading {
   readonly reads: readonly string[]
   readonly asks: readonly string[]
   readonly names: ReadonlySet<string>
 }
 
-/** What an expression reads that is known only later, as it calls it: 'facts.token'. */
+/** Returns the inputs that are known only at run time, by their name in the expression, such as 'facts.token'. */
 export function latesIn({ reads, asks }: Reading, { vars, facts }: Scope): ReadonlyMap<string, SecretMark> {
   const found = new Map<string, SecretMark>()
-  const look = (of: string, some: Named, names: readonly string[]): void => {
+  const collect = (section: string, values: Named, names: readonly string[]): void => {
     for (const name of names) {
-      const value = some[name]
-      if (value instanceof SecretMark && isLater(value.value)) found.set(`${of}.${name}`, value)
+      const value = values[name]
+      if (value instanceof SecretMark && isLater(value.value)) found.set(`${section}.${name}`, value)
     }
   }
-  if (reads.length > 0) look('vars', vars, reads)
-  if (facts !== undefined) look('facts', facts, asks.includes('') ? Object.keys(facts) : asks)
+  if (reads.length > 0) collect('vars', vars, reads)
+  if (facts !== undefined) collect('facts', facts, asks.includes('') ? Object.keys(facts) : asks)
   return found
 }
 
-/** An expression that only names what is known later stands for it, also for a member of it. @throws Mistake for any other */
+/** Resolves an expression that is just a late value or a member of one. @throws StepError if it computes with a late value */
 export function aloneIn(source: string, late: ReadonlyMap<string, SecretMark>): SecretMark {
-  const words = source.trim()
-  const [name = '', mark] = [...late].find(([one]) => words === one || words.startsWith(`${one}.`)) ?? []
-  const { value } = mark ?? {}
-  if (mark !== undefined && words === name) return mark
-  if (typeof value === 'object' && 'fact' in value && /^[\w.]+$/.test(words)) {
-    const pick = `${value.pick}${words.slice(name.length)}`
+  const expression = source.trim()
+  const [name = '', deferred] = [...late].find(([lateName]) => expression === lateName || expression.startsWith(`${lateName}.`)) ?? []
+  const { value } = deferred ?? {}
+  if (deferred !== undefined && expression === name) return deferred
+  if (typeof value === 'object' && 'fact' in value && /^[\w.]+$/.test(expression)) {
+    const pick = `${value.pick}${expression.slice(name.length)}`
     if (isObject(value.fact.args) && value.fact.args['format'] === 'json')
       return new SecretMark(pick, { ...value, pick })
   }
   throw new Mistake(
     'RB0921',
     [],
-    `'${words}' needs '${[...late.keys()].join("' and '")}', known only later: nothing can be made of it before`,
+    `'${expression}' needs '${[...late.keys()].join("' and '")}', known only later: nothing can be made of it before`,
     `write \${{ ${[...late.keys()][0] ?? ''} }} by itself, or let the command of the fact do it`,
   )
 }
 
-/** All that an expression reads. @throws Mistake when a secret is among it */
+/** Returns the values that an expression reads. @throws StepError if one of them is a secret */
 export function seenBy({ reads, asks, names }: Reading, scope: Scope): Later['seen'] {
   const { host, machine, hosts, roles, item, vars, facts = {} } = scope
-  const some = (from: Named, wanted: readonly string[]): Named =>
+  const pickMembers = (from: Named, wanted: readonly string[]): Named =>
     Object.fromEntries(Object.entries(from).filter(([name]) => wanted.includes('') || wanted.includes(name)))
-  const all: { readonly [name: string]: unknown } = {
+  const inputs: { readonly [name: string]: unknown } = {
     host,
     machine,
-    hosts: names.has('hosts') ? hosts.map(one => ({ ...one, ...(one.vars && { vars: one.vars }) })) : [],
+    hosts: names.has('hosts') ? hosts.map(view => ({ ...view, ...(view.vars && { vars: view.vars }) })) : [],
     roles,
     item,
-    vars: some(vars, reads),
-    facts: some(facts, asks),
+    vars: pickMembers(vars, reads),
+    facts: pickMembers(facts, asks),
   }
   return Object.fromEntries(
-    Object.entries(all)
+    Object.entries(inputs)
       .filter(([name, value]) => names.has(name) && value !== undefined)
       .map(([name, value]) => [name, plainOf(value as Data)]),
   )
@@ -71,12 +71,12 @@ export function seenBy({ reads, asks, names }: Reading, scope: Scope): Later['se
 function plainOf(value: Data): Json {
   if (isSecret(value)) {
     const late = value.value
-    // Of any type, as JSON has it.
+    // Pick the JSON form, so that the value keeps its type.
     if (typeof late === 'object' && 'fact' in late && late.pick === value.reference && isLater(late))
       return { fact: { ...late.fact }, pick: 'json' }
     throw new Mistake('RB0906', [], 'a secret cannot be compared: the answer would tell of it')
   }
   if (typeof value !== 'object' || value === null) return value
   if (isList(value)) return value.map(plainOf)
-  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, plainOf(one)]))
+  return Object.fromEntries(Object.entries(value).map(([name, child]) => [name, plainOf(child)]))
 }

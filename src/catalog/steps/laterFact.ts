@@ -4,7 +4,7 @@ import { member, textArg } from '../os/text.ts'
 import { answerFact } from './askedFacts.ts'
 import { LATER_FACT } from './data.ts'
 
-/** The output of a command under `facts` that has an answer only after a step, so it is read just before use. */
+/** The output of a playbook fact with `after`, read at run time just before it is used. */
 export const laterFact: Fact = {
   name: LATER_FACT,
   subject: (_, host) => `what a command under 'facts' says on ${host}`,
@@ -13,8 +13,8 @@ export const laterFact: Fact = {
   scope: 'cluster',
   picks: { json: 'cat' },
   probe: args => answerFact.probe(args),
-  parse(seen, args, masked) {
-    const answer = answerFact.parse(seen, args, masked) ?? undefined
+  parse(result, args, masked) {
+    const answer = answerFact.parse(result, args, masked) ?? undefined
     if (answer === undefined) return undefined
     const value: Json | undefined =
       'value' in answer ? answer.value : answer.exit === 0 ? undefined : member(args, 'default')

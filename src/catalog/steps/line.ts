@@ -13,7 +13,7 @@ import { partOf, TEST_SECONDS, testWords, TRY_NAME } from './tested.ts'
 
 const NAME = 'runbook-step-line'
 
-/** Whether the lines of a file are as a step wants them. The file itself stays on its host. */
+/** Reports whether a file already has the wanted lines. The comparison runs on the host, so the file is not transferred. */
 export const lineFact: Fact<'same' | 'other'> = {
   name: 'step.line',
   about:
@@ -21,15 +21,15 @@ export const lineFact: Fact<'same' | 'other'> = {
   scope: 'host',
   probe: args => ({ argv: ['sh', '-c', EDIT, NAME, 'look', ...wordsOf(args)] }),
   parse({ code, stdout }) {
-    const said = stdout.trim()
+    const output = stdout.trim()
     if (code !== 0) return undefined
-    return said === 'none' ? null : said === 'same' || said === 'other' ? said : undefined
+    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
   },
   shellCheck: (_, is) =>
     is === 'same' ? { holds: '0|same|*', known: ['0|other|*', '0|none|*'] } : undefined,
 }
 
-/** For showing what will differ. */
+/** The content that a file would have after the edit, used for the diff in the plan. */
 export const editedFact: Fact<{ readonly mode: string; readonly text: string }> = {
   name: 'step.edited',
   about:
@@ -45,22 +45,21 @@ export const editedFact: Fact<{ readonly mode: string; readonly text: string }> 
   },
 }
 
-/** What the script is told after its first word. */
+/** Returns the arguments of the edit script that follow the operation. */
 function wordsOf(args: Json | undefined): readonly string[] {
   const path = textArg(args, 'path')
-  const word = (name: string, otherwise = ''): string => {
+  const stringArg = (name: string, fallback = ''): string => {
     const value = member(args, name)
-    return typeof value === 'string' ? value : otherwise
+    return typeof value === 'string' ? value : fallback
   }
   return [
-    ...[path, partOf(path), word('state', 'present'), member(args, 'create') === true ? 'yes' : 'no'],
-    ...['name', 'section', 'match', 'after', 'text'].map(name => word(name)),
+    ...[path, partOf(path), stringArg('state', 'present'), member(args, 'create') === true ? 'yes' : 'no'],
+    ...['name', 'section', 'match', 'after', 'text'].map(name => stringArg(name)),
   ]
 }
 
-/** A line in a file that is there once, or several between two comments. @throws Mistake */
-function lineDeed(spec: LineSpec, site: Site, at: Mistake['path']): Deed {
-  const { host, read, slug } = site
+function lineDeed(spec: LineSpec, context: Site, at: Mistake['path']): Deed {
+  const { host, read, slug } = context
   const path = absolute(read.text(spec.path, [...at, 'path']), [...at, 'path'])
   const text = read.text(spec.line, [...at, 'line']).replace(/\n$/, '')
   const isBlock = text.includes('\n')
@@ -104,7 +103,7 @@ function lineDeed(spec: LineSpec, site: Site, at: Mistake['path']): Deed {
   const test =
     spec.validate === undefined
       ? undefined
-      : testWords(spec.validate, partOf(path), site, [...at, 'validate'])
+      : testWords(spec.validate, partOf(path), context, [...at, 'validate'])
   return {
     goal: [{ fact: lineFact.name, host, args, is: 'same' }],
     run: [
@@ -123,17 +122,16 @@ function lineDeed(spec: LineSpec, site: Site, at: Mistake['path']): Deed {
   }
 }
 
-/** Files with lines on the twin. */
 const answerLines: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   if (script?.name !== NAME) return undefined
-  const [how, path = '', , state, , name = '', section = '', match = '', after = '', text = ''] = script.words
+  const [operation, path = '', , state, , name = '', section = '', match = '', after = '', text = ''] = script.words
   const files = estate.hosts[host]?.files ?? {}
   const file = files[path]
-  if (file === undefined && state === 'absent') return exit(0, how === 'look' ? 'same\n' : '')
-  // Of what packages bring the twin has nothing; who edits such a file knows that it is there.
+  if (file === undefined && state === 'absent') return exit(0, operation === 'look' ? 'same\n' : '')
+  // Simulated hosts lack the files that packages install, so a missing file counts as empty.
   const before = file?.content ?? ''
-  const made = editLines(before, {
+  const edited = editLines(before, {
     state: state === 'absent' ? 'absent' : 'present',
     name,
     text,
@@ -141,10 +139,10 @@ const answerLines: Answer = (line, host, estate) => {
     ...(match !== '' && { match: linePattern(match, []) }),
     ...(after !== '' && { after: linePattern(after, []) }),
   })
-  if (how === 'look') return exit(0, made === before ? 'same\n' : 'other\n')
+  if (operation === 'look') return exit(0, edited === before ? 'same\n' : 'other\n')
   const mode = file?.mode ?? '0644'
-  if (how === 'show') return exit(0, `${mode}\n${made}`)
-  files[path] = { content: made, mode }
+  if (operation === 'show') return exit(0, `${mode}\n${edited}`)
+  files[path] = { content: edited, mode }
   return exit(0)
 }
 

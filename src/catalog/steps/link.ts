@@ -8,12 +8,12 @@ import { absolute } from './paths.ts'
 
 const LOOK = 'stat -c %F -- "$1" || exit; readlink -- "$1" || :'
 const LOOK_NAME = 'runbook-step-link'
-/** Words: target, path. A link to a folder is replaced, not followed. */
+/** Creates a symlink. Arguments: target, path. An existing symlink to a folder is replaced, not followed. */
 const SET = `if [ -d "$2" ] && [ ! -L "$2" ]; then echo "$2 is a folder, and stays" >&2; exit 1; fi
 mkdir -p -- "\${2%/*}/" && ln -sfn -- "$1" "$2"`
 const SET_NAME = 'runbook-step-link-set'
 
-/** Where a link leads, as it is written in it: '' for what is no link. */
+/** The literal target of a symlink, or '' if the path is not a symlink. */
 export const linkFact: Fact<{ readonly target: string }> = {
   name: 'step.link',
   about:
@@ -26,7 +26,6 @@ export const linkFact: Fact<{ readonly target: string }> = {
   },
 }
 
-/** @throws Mistake */
 export function linkDeed(spec: FileSpec, { host, read }: Site, at: Mistake['path']): Deed {
   const path = absolute(read.text(spec.path, [...at, 'path']), [...at, 'path'])
   if (spec.target === undefined)
@@ -44,7 +43,7 @@ export function linkDeed(spec: FileSpec, { host, read }: Site, at: Mistake['path
   }
 }
 
-/** Links on the twin are files that say where they lead. */
+/** Simulates a symlink as a file with the content `-> TARGET`. */
 export const answerLinks: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   const files = estate.hosts[host]?.files ?? {}

@@ -32,10 +32,7 @@ import { slugsOf } from './slug.ts'
 import { askUpgrades, knownUpgrades } from './upgrade.ts'
 import { type Reader, readerOf } from './words.ts'
 
-/**
- * Never true: a step that could not be decided when the plan was made (its host was not seen) asks it before anything, so
- * that such a plan stops there and does not guess.
- */
+/** A guard that is always false. Steps that could not be decided during planning require it, so such a plan stops instead of guessing. */
 export const decidedFact: Fact = {
   name: 'step.decided',
   about:
@@ -45,32 +42,29 @@ export const decidedFact: Fact = {
   parse: ({ code }) => (code === 0 ? false : undefined),
 }
 
-/**
- * The steps that one entry of the playbook becomes, by host in the order of the entry's, not yet put in their place. `spec.name` is what the
- * playbook calls it.
- */
+/** The steps that one playbook entry expands to, one per host, before their dependencies are set. */
 export interface MadeSteps extends Entry {
-  /** The name with what tells its items apart: 'Account ann'. */
+  /** The entry's name including its loop items, such as 'Account ann'. `spec.name` is the name as written. */
   readonly name: string
-  /** What tells the items of each loop around it, the outermost first. */
+  /** The label of the current item of each enclosing loop, outermost first. */
   readonly items: readonly string[]
-  /** What stands in the ids for the name. */
+  /** The form of the name that is used in step ids. */
   readonly slug: string
   readonly steps: readonly Step[]
 }
 
 export interface Making {
   readonly made: readonly MadeSteps[]
-  /** Those that are not chosen (`--only`). */
+  /** Entries that `--only` leaves out. */
   readonly others: readonly MadeSteps[]
   readonly findings: readonly Finding[]
-  /** Hosts that were not seen and would have decided something. */
+  /** Steps that could not be decided because a host has not answered. */
   readonly undecided: readonly OpenStep[]
 }
 
 interface OpenStep extends Pick<Entry, 'path'> {
   readonly host: HostName
-  /** The host that has to answer. */
+  /** The host whose answer is missing. */
   readonly asked: HostName
   readonly why: string
 }
@@ -78,12 +72,12 @@ interface OpenStep extends Pick<Entry, 'path'> {
 const languages = new WeakMap<object, Language>()
 const noVars = {}
 
-/** All that is named `vars`: the common ones, and those of each host that has some. */
+/** Returns the playbook's `vars` and those of each host. */
 export function varsOf({ vars = noVars, hostVars = {} }: Topology): readonly Raw[] {
   return [vars, ...Object.values(hostVars)]
 }
 
-/** The language of a playbook's expressions; made once, since plans are made several times. */
+/** Returns the expression language of a playbook. Cached, because a playbook is planned several times. */
 export function languageFor(topology: Topology): Language {
   const key = topology.facts ?? topology.hostVars ?? topology.vars ?? noVars
   const known = languages.get(key)
@@ -94,27 +88,27 @@ export function languageFor(topology: Topology): Language {
   return made
 }
 
-/** Makings of a playbook, the newest last, by what was known of its machines. */
+/** The last two expansions of each playbook, keyed by the facts that they depend on. */
 const makings = new WeakMap<Topology, readonly { readonly known: string; readonly making: Making }[]>()
 
-/** All own steps for what is known. Pure. What is wrong with a step is a finding, and the step is left out. */
+/** Expands the playbook's `steps:` into plan steps. An invalid step is left out and reported as a finding. Pure. */
 export function makeSteps(topology: Topology, facts: Facts): Making {
-  // Rules, plan and findings ask for the same steps over and over. Of all facts they depend on the machines, their package sources and what the playbook asks.
+  // Rules and planning call this function repeatedly, so cache the result by the few facts that affect it.
   const hosts = Object.keys(topology.hosts)
   const machines = hosts.map(host => machineOf(host, facts) ?? null)
   const answers = askAnswers(topology, hosts).map(ref => answerTo(ref, facts) ?? null)
-  const known = JSON.stringify([
+  const inputsKey = JSON.stringify([
     machines,
     knownUpgrades(topology, facts),
     answers,
     decidingAnswers(topology, facts),
   ])
-  const before = makings.get(topology) ?? []
-  const same = before.find(one => one.known === known)
-  if (same !== undefined) return same.making
-  const making = makeAll(topology, facts)
-  makings.set(topology, [...before.slice(-1), { known, making }])
-  return making
+  const history = makings.get(topology) ?? []
+  const hit = history.find(cachedEntry => cachedEntry.known === inputsKey)
+  if (hit !== undefined) return hit.making
+  const expansion = makeAll(topology, facts)
+  makings.set(topology, [...history.slice(-1), { known: inputsKey, making: expansion }])
+  return expansion
 }
 
 function makeAll(topology: Topology, facts: Facts): Making {
@@ -126,10 +120,10 @@ function makeAll(topology: Topology, facts: Facts): Making {
   const entries = entriesOf(specs)
   const mistaken = (path: Finding['path'], error: Mistake): void => {
     const { code, where = path, message, help } = error
-    // What the schema says of a map has its page there.
-    const isOurs = code.startsWith('RB09')
+    // Schema errors have their pages elsewhere, so `stepFinding` cannot create them.
+    const isStepCode = code.startsWith('RB09')
     findings.push(
-      isOurs
+      isStepCode
         ? find(code, where, message, help)
         : { code, severity: 'error', path: where, message, ...(help !== undefined && { help }) },
     )
@@ -145,19 +139,19 @@ function makeAll(topology: Topology, facts: Facts): Making {
   const scopeOf = (host: HostName): Scope => scopes.of(host)
   const instances = instancesOf(specs, { language, scopeOf, pathOf, mistaken, open })
   const slugOf = slugsWithin(instances)
-  const make = (instance: Instance, beside: readonly MadeSteps[] = []): MadeSteps => {
-    const { entry, name, items, scopes: seen } = instance
+  const expand = (instance: Instance, otherEntries: readonly MadeSteps[] = []): MadeSteps => {
+    const { entry, name, items, scopes: hostScopes } = instance
     const { spec, path } = entry
     const slug = slugOf(instance)
-    // Told by the rules, which need no host.
+    // `validateStepShape` reports a step that does not have exactly one action.
     if (spec.actions.length + (spec.whole?.length ?? 0) !== 1)
       return { ...entry, name, items, slug, steps: [] }
     const steps = askedHosts(entry, topology.only?.hosts).flatMap(host => {
-      const scope = seen.get(host)
+      const scope = hostScopes.get(host)
       if (scope === undefined) return []
       try {
         const due = dueOf(entry, { host, slug }, entries, topology.name)
-        const puts = isRest(entry) ? putsOn(host, beside) : undefined
+        const puts = isRest(entry) ? putsOn(host, otherEntries) : undefined
         const at = { host, slug, facts, ...(due && { due }), puts }
         return makeStep({ entry, name }, at, topology, scope, languageIn(scope, language), error =>
           open(path, host, error),
@@ -170,14 +164,14 @@ function makeAll(topology: Topology, facts: Facts): Making {
     })
     return { ...entry, name, items, slug, steps }
   }
-  // What may go from a folder is told by what all the others put there.
-  const first = new Map(
-    instances.filter(({ entry }) => !isRest(entry)).map(instance => [instance, make(instance)]),
+  // Expand prune steps last, because they must keep the files that the other steps create.
+  const withoutPrune = new Map(
+    instances.filter(({ entry }) => !isRest(entry)).map(instance => [instance, expand(instance)]),
   )
-  const made = instances.map(instance => first.get(instance) ?? make(instance, [...first.values()]))
+  const made = instances.map(instance => withoutPrune.get(instance) ?? expand(instance, [...withoutPrune.values()]))
   const readerOn = (group: StepSpec, host: HostName): Reader => {
     const inside = instances.find(
-      ({ entry, scopes: seen }) => sameFile(entry.groups).includes(group) && seen.has(host),
+      ({ entry, scopes: hostScopes }) => sameFile(entry.groups).includes(group) && hostScopes.has(host),
     )
     const scope = inside?.scopes.get(host) ?? scopeOf(host)
     return readerOf(languageIn(scope, language), scope)
@@ -189,12 +183,11 @@ function makeAll(topology: Topology, facts: Facts): Making {
   return { made: tolerant(all, topology), others, findings: distinct(findings), undecided }
 }
 
-/** Whether it takes away what no step put into a folder. */
 function isRest({ spec }: Entry): boolean {
   return spec.actions.some(action => 'keep' in action)
 }
 
-/** Names are those of one file, and so are the ids made of them. */
+/** Returns a lookup for the slug of each instance. Slugs are unique within one `uses` file. */
 function slugsWithin(instances: readonly Instance[]): (instance: Instance) => string {
   const names = new Map<string, string[]>()
   for (const { prefix, name } of instances) names.set(prefix, [...(names.get(prefix) ?? []), name])
@@ -205,29 +198,29 @@ function slugsWithin(instances: readonly Instance[]): (instance: Instance) => st
   }
 }
 
-/** Questions of steps whose answers decide what they do. */
+/** Facts whose answers change the operations of a step. */
 const deciding: ReadonlySet<string> = new Set([branchFact.name, othersFact.name])
 
 function decidingAnswers({ steps = [] }: Topology, facts: Facts): readonly (readonly [string, Json])[] {
-  const asks = entriesOf(steps).some(({ spec: { actions, whole = [] } }) =>
-    [...actions, ...whole].some(one => one.kind === 'git' || 'keep' in one),
+  const isNeeded = entriesOf(steps).some(({ spec: { actions, whole = [] } }) =>
+    [...actions, ...whole].some(action => action.kind === 'git' || 'keep' in action),
   )
-  return asks ? [...facts].filter(([key]) => deciding.has(key.slice(0, key.indexOf('@')))) : []
+  return isNeeded ? [...facts].filter(([key]) => deciding.has(key.slice(0, key.indexOf('@')))) : []
 }
 
-/** What may decide what own steps do: what their machines are, what the package sources have, and what the playbook asks. */
+/** Returns the queries that expansion depends on: machine details, available upgrades and playbook facts. */
 export function decidedHosts(topology: Topology): readonly FactRef[] {
   const hosts = [...new Set((topology.steps ?? []).flatMap(({ hosts }) => hosts))].sort()
   return [...hosts.map(askMachine), ...askUpgrades(topology), ...askAnswers(topology, hosts)]
 }
 
-/** A person is asked once, whatever the number of hosts; where hosts take turns, once in each turn. */
+/** Returns the hosts that a step runs on. A `pause` runs on one host only, or on one host per batch with `atOnce`. */
 function askedHosts({ spec, groups }: Entry, chosen?: readonly HostName[]): readonly HostName[] {
   if (spec.actions[0]?.kind !== 'pause') return spec.hosts
   const hosts = spec.hosts.filter(host => chosen?.includes(host) ?? true)
-  const turns = groups.find(({ atOnce }) => atOnce !== undefined)
-  if (turns === undefined) return hosts.slice(0, 1)
-  return wavesOf(turns).flatMap(wave => hosts.filter(host => wave.includes(host)).slice(0, 1))
+  const rollingGroup = groups.find(({ atOnce }) => atOnce !== undefined)
+  if (rollingGroup === undefined) return hosts.slice(0, 1)
+  return wavesOf(rollingGroup).flatMap(wave => hosts.filter(host => wave.includes(host)).slice(0, 1))
 }
 
 function makeStep(
@@ -236,58 +229,58 @@ function makeStep(
   topology: Topology,
   scope: Scope,
   language: Language,
-  tell: (error: Undecided) => void,
+  onUndecided: (error: Undecided) => void,
 ): readonly Step[] {
   const { host, slug } = at
   const { spec, groups } = entry
   const read = readerOf(language, scope)
-  const open = [...(scope.open ?? [])]
+  const openConditions = [...(scope.open ?? [])]
   const later = [...(scope.later ?? [])]
   let ask: FactRef | undefined
-  if (scope.itemsOf !== undefined) open.push(`there is something in ${scope.itemsOf}`)
+  if (scope.itemsOf !== undefined) openConditions.push(`there is something in ${scope.itemsOf}`)
   for (const { when } of [...sameFile(groups), spec]) {
     if (when === undefined || (scope.itemsOf !== undefined && asksItem(when))) continue
     const applies = decided(
       () => {
-        const one = read.later(when, ['when'])
-        return one === undefined ? read.condition(when, ['when']) : later.push(one) > 0
+        const deferred = read.later(when, ['when'])
+        return deferred === undefined ? read.condition(when, ['when']) : later.push(deferred) > 0
       },
       error => {
         ask ??= error.ask
-        tell(error)
+        onUndecided(error)
       },
     )
     if (applies === false) return []
-    if (applies === undefined) open.push(when.trim())
+    if (applies === undefined) openConditions.push(when.trim())
   }
-  const site: Site = { ...at, read }
+  const context: Site = { ...at, read }
   const [action = wholeOf(spec, read)] = spec.actions
-  let wanted: FactRef | undefined
-  const deed =
-    ((scope.itemsOf !== undefined && undecidedDeed(site, action, entry, topology, language)) ||
+  let decidingQuery: FactRef | undefined
+  const draft =
+    ((scope.itemsOf !== undefined && undecidedDeed(context, action, entry, topology, language)) ||
       decided(
-        () => deedOf(action, site, [action.kind]),
+        () => deedOf(action, context, [action.kind]),
         error => {
-          // What only the keys of an item ask is not among the first questions either.
-          if (error.ask !== undefined && (deciding.has(error.ask.fact) || spec.whole)) wanted = error.ask
-          tell(error)
+          // Add the query to the goal, because the first round of fact gathering does not include it.
+          if (error.ask !== undefined && (deciding.has(error.ask.fact) || spec.whole)) decidingQuery = error.ask
+          onUndecided(error)
         },
       )) ??
-    undecidedDeed(site, action, entry, topology, language, wanted)
-  const made = stepOf(entry, name, action, { host, slug }, deed, topology)
+    undecidedDeed(context, action, entry, topology, language, decidingQuery)
+  const made = stepOf(entry, name, action, { host, slug }, draft, topology)
   const step = later.length === 0 ? made : onlyIf(made, later)
-  if (open.length === 0) return [step]
-  const given = { condition: open.join(' && '), ask: ask ?? askMachine(host) }
+  if (openConditions.length === 0) return [step]
+  const given = { condition: openConditions.join(' && '), ask: ask ?? askMachine(host) }
   return [{ ...step, requires: [decidedIs(host, slug, null), ...step.requires], given }]
 }
 
-/** Undefined when the host would have to be known. */
-function decided<T>(act: () => T, tell: (error: Undecided) => void): T | undefined {
+/** Returns undefined if the computation needs a fact that is not known yet. */
+function decided<T>(compute: () => T, onUndecided: (error: Undecided) => void): T | undefined {
   try {
-    return act()
+    return compute()
   } catch (error) {
     if (!(error instanceof Undecided)) throw error
-    tell(error)
+    onUndecided(error)
     return undefined
   }
 }
@@ -301,17 +294,20 @@ function decidedIs(host: HostName, slug: string, secrets: Json): Check {
   }
 }
 
-/** Stands in a plan for a step that cannot be known yet. Names its secrets, so that they are at hand when it is. */
+/**
+ * Builds a placeholder for a step that cannot be decided yet. The placeholder lists the step's secrets, so that they are loaded
+ * in time.
+ */
 function undecidedDeed(
-  site: Site,
+  context: Site,
   action: ActionSpec,
   { spec, groups }: Entry,
   topology: Topology,
   language: Language,
-  /** A question whose answer would decide it. */
+  /** A query whose answer would decide the step. */
   wanted?: FactRef,
 ): Deed {
-  const { host, slug } = site
+  const { host, slug } = context
   const around = [...groups, spec].map(({ forEach, uses }) => [forEach, uses])
   const text = JSON.stringify([action, around, topology.vars ?? {}, topology.hostVars?.[host] ?? {}])
   const secrets = text.includes('secret(')
@@ -323,13 +319,13 @@ function undecidedDeed(
   return {
     requires: [isDecided],
     goal: [isDecided, ...foreseen(host, action), ...(wanted === undefined ? [] : [{ ...wanted, is: {} }])],
-    run: asWritten(action, site, language),
+    run: asWritten(action, context, language),
     withinSeconds: 0,
     takes: { p50Seconds: 1, p90Seconds: 5 },
   }
 }
 
-/** What will be asked in any case goes with the first questions: a text that depends on the machine costs no second round. */
+/** Returns the file check that the decided step will need, which saves a second round trip to the host. */
 function foreseen(host: HostName, action: ActionSpec): readonly Check[] {
   const isFile = action.kind === 'template' || (action.kind === 'file' && action.state === 'file')
   if (!isFile || action.path.includes('${{')) return []
@@ -341,36 +337,36 @@ function stepOf(
   name: string,
   action: ActionSpec,
   { host, slug }: Pick<Site, 'host' | 'slug'>,
-  deed: Deed,
+  draft: Deed,
   topology: Topology,
 ): Step {
   const { spec } = entry
-  const several = hostCount(topology) > 1
+  const hasSeveralHosts = hostCount(topology) > 1
   return {
     id: `step.${action.kind}@${host}:${slug}`,
     kind: `step.${action.kind}`,
-    title: `${name}${several ? ` on ${host}` : ''}`,
+    title: `${name}${hasSeveralHosts ? ` on ${host}` : ''}`,
     section: sectionOf(entry),
     host,
     needs: [],
-    requires: deed.requires ?? [],
+    requires: draft.requires ?? [],
     during: [],
-    goal: deed.goal,
-    run: deed.run,
-    withinSeconds: deed.withinSeconds,
-    takes: deed.takes,
-    ...assessRisk(spec.risk, action, deed),
-    inDoubt: deed.inDoubt ?? 'repeat',
+    goal: draft.goal,
+    run: draft.run,
+    withinSeconds: draft.withinSeconds,
+    takes: draft.takes,
+    ...assessRisk(spec.risk, action, draft),
+    inDoubt: draft.inDoubt ?? 'repeat',
     ...(spec.retries !== undefined && { retries: spec.retries }),
-    ...(deed.undo !== undefined && { undo: deed.undo }),
-    ...(deed.touches !== undefined && { touches: deed.touches }),
-    ...(deed.opaque && { opaque: true }),
+    ...(draft.undo !== undefined && { undo: draft.undo }),
+    ...(draft.touches !== undefined && { touches: draft.touches }),
+    ...(draft.opaque && { opaque: true }),
   }
 }
 
 const hostCounts = new WeakMap<Topology['hosts'], number>()
 
-/** Counted once: each step on each host asks for it. */
+/** Cached, because it is called for every step on every host. */
 function hostCount({ hosts }: Topology): number {
   const known = hostCounts.get(hosts) ?? Object.keys(hosts).length
   hostCounts.set(hosts, known)
@@ -385,7 +381,7 @@ function sectionOf({ spec: { before, after }, groups: [group] }: Entry): string 
   ].join(' ')
 }
 
-/** 'New release: 3 hosts, 1 at a time' */
+/** Returns a heading such as 'New release: 3 hosts, 1 at a time'. */
 function headingOf(group: StepSpec): string {
   const { name, hosts, atOnce } = group
   const [wave = []] = wavesOf(group)
@@ -394,18 +390,18 @@ function headingOf(group: StepSpec): string {
     : `${name}: ${hosts.length} hosts, ${wave.length} at a time`
 }
 
-/** What is wrong at one place on several hosts is said once. */
+/** Merges findings that have the same code and path, so that an error on several hosts is reported once. */
 function distinct(findings: readonly Finding[]): readonly Finding[] {
   const byPlace = new Map<string, Finding[]>()
-  for (const one of findings) byPlace.set(placeOf(one), [...(byPlace.get(placeOf(one)) ?? []), one])
-  return [...byPlace.values()].flatMap(([first, ...more]) => {
+  for (const finding of findings) byPlace.set(placeOf(finding), [...(byPlace.get(placeOf(finding)) ?? []), finding])
+  return [...byPlace.values()].flatMap(([first, ...duplicates]) => {
     if (first === undefined) return []
-    const others = more.filter(({ message }) => message !== first.message).length
-    return [others === 0 ? first : { ...first, message: `${first.message} (and on ${others} more)` }]
+    const otherCount = duplicates.filter(({ message }) => message !== first.message).length
+    return [otherCount === 0 ? first : { ...first, message: `${first.message} (and on ${otherCount} more)` }]
   })
 }
 
-/** Two findings of one code at one place are the same mistake. */
+/** Returns a key that is equal for findings with the same code and path. */
 export function placeOf({ code, path }: Finding): string {
   return JSON.stringify([code, path])
 }

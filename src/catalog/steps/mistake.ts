@@ -1,14 +1,14 @@
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 
-/** Something wrong with a step as written. It becomes a finding; the step is then in no plan. */
+/** An error in a playbook step. The error becomes a finding, and the step is left out of the plan. */
 export class Mistake extends Error {
   override readonly name = 'Mistake'
   readonly code: string
-  /** Below the step: ['file', 'mode']. Empty: the step as a whole. */
+  /** Key path relative to the step, such as ['file', 'mode']. Empty for the step as a whole. */
   readonly path: Finding['path']
   readonly help: string | undefined
-  /** From the top of the playbook, where what is wrong stands elsewhere: in a value that the step uses. */
+  /** Key path from the playbook's root, if the error is in a variable that the step uses. */
   readonly where: Finding['path'] | undefined
   constructor(code: string, path: Finding['path'], message: string, help?: string, where?: Finding['path']) {
     super(message)
@@ -19,10 +19,10 @@ export class Mistake extends Error {
   }
 }
 
-/** An expression asks what a host has to say, and that is not known (yet). */
+/** Thrown when an expression needs a fact that a host has not reported yet. */
 export class Undecided extends Error {
   override readonly name = 'Undecided'
-  /** The question that would tell. Absent: what the machine is. */
+  /** The query that would provide the fact. Undefined means the `os.machine` query. */
   readonly ask: FactRef | undefined
   constructor(message: string, ask?: FactRef) {
     super(message)

@@ -14,13 +14,13 @@ import { pretend, pretended } from './pretend.ts'
 const LOOK =
   'cat /proc/self/mounts && echo "# fstab" && if [ -e /etc/fstab ]; then cat /etc/fstab; fi && echo "# end"'
 
-/** What is mounted at `{path}` and what the table of the system says of it: `{now, boot}`, each null or `{source, type}`; boot also `options`, now the `flags` in force. */
+/** The current mount (`now`) and the /etc/fstab entry (`boot`) of a path. Each is null if there is none. */
 export const mountFact: Fact = {
   name: 'step.mount',
   about:
     'What is mounted at args {path}: {now: null|{source, type, flags, nfs?}, boot: null|{source, type, options}} (boot: /etc/fstab; nfs: the cache options in force).',
   scope: 'host',
-  // No word of it depends on the path, so that a host's mounts are read once for all questions.
+  // The command does not contain the path, so one call per host answers the queries for all paths.
   probe: () => ({ argv: ['sh', '-c', LOOK, 'runbook-step-mounts'] }),
   parse({ code, stdout }, args) {
     if (code !== 0 || !stdout.trimEnd().endsWith('# end')) return undefined
@@ -28,7 +28,7 @@ export const mountFact: Fact = {
     const [mounts = '', table = ''] = stdout.split('\n# fstab\n')
     const [now] = entries(mounts, path).slice(-1)
     const [boot] = entries(table, path).slice(-1)
-    const shown = (entry: Entry): { readonly [name: string]: Json } => ({
+    const describe = (entry: Entry): { readonly [name: string]: Json } => ({
       source: entry.source,
       type: kindOf(entry.type),
     })
@@ -37,17 +37,17 @@ export const mountFact: Fact = {
         now === undefined
           ? null
           : {
-              ...shown(now),
+              ...describe(now),
               flags: { ...DEFAULT_FLAGS, ...parseFlags(now.options) },
               ...(kindOf(now.type) === 'nfs' && {
-                // The kernel does not know the options of an NFS client in user space.
+                // The kernel does not know the options of a FUSE NFS client, so take them from /etc/fstab.
                 nfs: {
                   ...NFS_DEFAULTS,
                   ...parseNfsSettings((now.type === 'fuse.nfs' && boot ? boot : now).options),
                 },
               }),
             },
-      boot: boot === undefined ? null : { ...shown(boot), options: boot.options },
+      boot: boot === undefined ? null : { ...describe(boot), options: boot.options },
     }
   },
 }
@@ -67,24 +67,23 @@ function entries(text: string, path: string): readonly Entry[] {
     .map(([source = '', , type = '', options = '']) => ({ source, type, options }))
 }
 
-/** The kernel writes blanks in octal. */
+/** Mount tables write whitespace and backslashes as octal escapes. */
 function unescape(field: string): string {
   return field.replaceAll(/\\(040|011|012|134)/g, (_, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 8)),
   )
 }
 
-/** The kernel calls an `nfs` mount of version 4 `nfs4`, and one of `glusterfs` `fuse.glusterfs`. */
+/** The kernel reports NFS version 4 as `nfs4`, and `glusterfs` as `fuse.glusterfs`. */
 function kindOf(type: string): string {
   return type === 'nfs4' ? 'nfs' : type.replace(/^fuse\./, '')
 }
 
-/** Of a mount by UUID or label, of a link to a device, of a folder or an image the kernel names the device behind it, and its type. */
+/** True for a UUID, label, device symlink, folder or image file. For these the kernel reports the underlying device and its type. */
 function isNamedOtherwise(source: string): boolean {
   return /^[A-Z]+=|^\/(?!\/|dev\/(mapper\/)?[^/]+$)/.test(source)
 }
 
-/** A file system that is mounted now and at every start, or neither. @throws Mistake */
 function mountDeed(spec: MountSpec, { host, read }: Site, at: Mistake['path']): Deed {
   const path = absolute(read.text(spec.path, [...at, 'path']), [...at, 'path'])
   if (path === '/' || /\s/.test(path))
@@ -121,9 +120,9 @@ function mountDeed(spec: MountSpec, { host, read }: Site, at: Mistake['path']): 
 /** Mounts a file system now and at every boot. All values must be valid fields of /etc/fstab. */
 export function mounted(
   host: HostName,
-  what: { readonly path: string; readonly source: string; readonly type: string; readonly options: string },
+  mountSpec: { readonly path: string; readonly source: string; readonly type: string; readonly options: string },
 ): Deed {
-  const { path, source, type, options } = what
+  const { path, source, type, options } = mountSpec
   const nfs = kindOf(type) === 'nfs' ? parseNfsSettings(options) : {}
   return {
     goal: [
@@ -159,20 +158,19 @@ function word(text: string, at: Mistake['path']): string {
   throw new Mistake('RB0907', at, `'${text}' cannot stand in /etc/fstab`, "one word without blanks and '#'")
 }
 
-/** Mounts on the twin; its table is the file /etc/fstab. */
 const answerMounts: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   const files = estate.hosts[host]?.files ?? {}
   const table = files['/etc/fstab']?.content ?? ''
   if (script?.name === 'runbook-step-mounts') {
     const mounted = Object.entries(pretended(estate, host).mounts).map(
-      ([path, one]) => `${one.source} ${path} ${one.type} ${one.options ?? 'rw'},relatime 0 0\n`,
+      ([path, entry]) => `${entry.source} ${path} ${entry.type} ${entry.options ?? 'rw'},relatime 0 0\n`,
     )
     return exit(0, `/dev/sda1 / ext4 rw,relatime 0 0\n${mounted.join('')}# fstab\n${table}# end\n`)
   }
   if (script?.name !== 'runbook-step-mount') return undefined
   const [path = '', source = '', type = '', options = ''] = script.words
-  const others = table.split('\n').filter(one => one !== '' && one.split(/\s+/)[1] !== path)
+  const others = table.split('\n').filter(entry => entry !== '' && entry.split(/\s+/)[1] !== path)
   const lines = source === '' ? others : [...others, `${source} ${path} ${type} ${options} 0 0`]
   const { mounts } = pretend(estate, host)
   const now = mounts[path]
@@ -182,7 +180,7 @@ const answerMounts: Answer = (line, host, estate) => {
   else if (now !== undefined && changesNfsSettings(type, now.options ?? '', options))
     return exit(1, '', `${path} cannot take the options ${options} while it is mounted\n`)
   else mounts[path] = { source, type, options }
-  files['/etc/fstab'] = { content: lines.map(one => `${one}\n`).join(''), mode: '0644' }
+  files['/etc/fstab'] = { content: lines.map(entry => `${entry}\n`).join(''), mode: '0644' }
   return exit(0)
 }
 
@@ -197,8 +195,8 @@ export const mount: Action<MountSpec> = {
   care: 'Unmounting interrupts its users. If a remount cannot apply the options, as with most options of NFS, the step fails and says what to do: it never unmounts under running programs.',
   facts: [mountFact],
   deed: mountDeed,
-  touches: deed => ({
-    paths: [...goalArguments(deed, 'path'), '/etc/fstab', '/etc/mtab', '/proc/mounts', '/proc/self'],
+  touches: draft => ({
+    paths: [...goalArguments(draft, 'path'), '/etc/fstab', '/etc/mtab', '/proc/mounts', '/proc/self'],
   }),
   answer: answerMounts,
 }

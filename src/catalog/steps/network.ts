@@ -5,7 +5,7 @@ import { exit } from '../os/model.ts'
 import { controllerOn } from '../ucp/estate.ts'
 import type { Answer } from './action.ts'
 
-/** How the twin's hosts answer over the network: what is waited for is mostly a product of the catalog. */
+/** Simulates the port and HTTP probes of `waitFor`. */
 export const answerNetwork: Answer = ({ argv }, host, estate) => {
   const [program] = argv
   if (program === 'curl' && argv.at(-1) === 'runbook-step') {
@@ -35,7 +35,7 @@ export const answerNetwork: Answer = ({ argv }, host, estate) => {
   return undefined
 }
 
-/** The ports that units which run name in the files that a playbook wrote for them, as in `httpd -p 80`. */
+/** Guesses the ports of running units from the numbers in their ExecStart lines, as in `httpd -p 80`. */
 function unitPorts(host: string, estate: Estate): readonly number[] {
   const { services } = osOf(estate, host)
   return Object.entries(estate.hosts[host]?.files ?? {}).flatMap(([path, { content }]) => {
@@ -47,12 +47,12 @@ function unitPorts(host: string, estate: Estate): readonly number[] {
   })
 }
 
-/** The host an address belongs to, as seen from another. */
+/** Returns the name of the running host that an address refers to, as seen from the host `from`. */
 function ownerOf(address: string, from: string, estate: Estate): string | undefined {
   if (['127.0.0.1', 'localhost', '[::1]'].includes(address)) return from
   return Object.keys(estate.hosts).find(name => {
-    const { address: own, hostname } = osOf(estate, name)
-    return estate.hosts[name]?.up === true && [name, own, hostname].includes(address)
+    const { address: hostAddress, hostname } = osOf(estate, name)
+    return estate.hosts[name]?.up === true && [name, hostAddress, hostname].includes(address)
   })
 }
 
@@ -64,7 +64,7 @@ function listens(host: string, port: number, estate: Estate): boolean {
   )
 }
 
-/** Undefined: nothing listens there. */
+/** Returns undefined if nothing listens on the URL's port. */
 function statusOf(url: URL, host: string | undefined, estate: Estate): number | undefined {
   const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80))
   if (host === undefined || !listens(host, port, estate)) return undefined

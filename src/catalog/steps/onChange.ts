@@ -8,20 +8,19 @@ import type { MadeSteps } from './make.ts'
 import { find } from './pages.ts'
 import { TRY_NAME } from './tested.ts'
 
-/** What a step with `onChange` has to know on one host. */
+/** Describes the notes that trigger a step with `onChange` on one host (see plan/owed.ts). */
 export interface Due {
-  /** What its notes are called. */
+  /** The name of the step's notes. */
   readonly step: Owed
-  /** Where they lie: on its own host where a cause runs there too, else on those of the cause. */
+  /** The hosts that store the notes: the step's own host if a triggering step runs there, else the hosts of the triggering step. */
   readonly on: readonly HostName[]
-  /** False: a reboot that the system itself asks for. */
+  /** False for a reboot without `onChange`, which runs when the operating system requests it. */
   readonly causes: boolean
 }
 
-/** Kinds that only look or ask. */
 const still: readonly string[] = ['waitFor', 'pause']
 
-/** Undefined: it is not one that follows others. */
+/** Returns undefined for a step that has no `onChange` and is not a reboot. */
 export function dueOf(
   entry: Entry,
   { host, slug }: { readonly host: HostName; readonly slug: string },
@@ -38,73 +37,72 @@ function isReboot({ spec }: Entry): boolean {
   return [...spec.actions, ...(spec.whole ?? [])].some(({ kind }) => kind === 'reboot')
 }
 
-/** What its notes are called. */
 export function owedName(entry: Entry, slug: string, host: HostName, playbook: string): Owed {
   return `${playbook}/${slug}@${host}${isReboot(entry) ? '+boot' : ''}`
 }
 
-/** The steps before this one that it names, by their own name or that of a group around them. */
+/** Returns the earlier steps that `onChange` names, directly or through a group. */
 function causesOf<One extends Entry>(entry: Entry, entries: readonly One[]): readonly One[] {
   const { spec, path } = entry
   const { onChange = [] } = spec
   if (onChange.length === 0) return []
-  // A loop around both has them again and again.
-  const at = new Set(entries.map(one => one.path.join()))
-  const earlier = [...at].slice(0, [...at].indexOf(path.join()))
+  // A loop repeats entries, so compare positions by their distinct paths.
+  const paths = new Set(entries.map(other => other.path.join()))
+  const earlier = [...paths].slice(0, [...paths].indexOf(path.join()))
   return entries.filter(
-    one => earlier.includes(one.path.join()) && onChange.some(name => isCalled(one, name, entry)),
+    other => earlier.includes(other.path.join()) && onChange.some(name => isCalled(other, name, entry)),
   )
 }
 
-/** Where the cause's changes count for a step on this host. A host is not rebooted for what was changed on others. */
+/** Returns the hosts on which a change triggers the follower on `host`. Changes on other hosts never trigger a reboot. */
 function placesOf({ spec: { hosts } }: Entry, follower: Entry, host: HostName): readonly HostName[] {
   if (hosts.includes(host)) return [host]
   return isReboot(follower) ? [] : hosts
 }
 
-/** Within a loop a step follows what was done for its own item. */
-function isOfSameItem(one: MadeSteps, cause: MadeSteps): boolean {
-  const loops = one.groups.filter((group, i) => group === cause.groups[i] && group.forEach !== undefined)
-  return loops.every((_, i) => one.items[i] === cause.items[i])
+/** True if both steps belong to the same item of every loop that they share. */
+function isOfSameItem(follower: MadeSteps, cause: MadeSteps): boolean {
+  const loops = follower.groups.filter((group, i) => group === cause.groups[i] && group.forEach !== undefined)
+  return loops.every((_, i) => follower.items[i] === cause.items[i])
 }
 
-/** The same steps. Those that others follow leave a note for each before they change anything. */
-export function withNotes(made: readonly MadeSteps[], playbook: string): readonly MadeSteps[] {
-  /** By cause and host: what follows. */
+/** Makes every step that is named in an `onChange` write a note for each follower before it changes anything. */
+export function withNotes(expanded: readonly MadeSteps[], playbook: string): readonly MadeSteps[] {
+  /** Note names by triggering step and host. */
   const followers = new Map<MadeSteps, Map<HostName, Owed[]>>()
-  for (const one of made)
-    for (const cause of causesOf(one, made).filter(cause => isOfSameItem(one, cause)))
-      for (const { host } of one.steps)
-        for (const place of placesOf(cause, one, host)) {
+  for (const follower of expanded)
+    for (const cause of causesOf(follower, expanded).filter(cause => isOfSameItem(follower, cause)))
+      for (const { host } of follower.steps)
+        for (const noteHost of placesOf(cause, follower, host)) {
           const onHosts = followers.get(cause) ?? new Map<HostName, Owed[]>()
           followers.set(cause, onHosts)
-          onHosts.set(place, [...(onHosts.get(place) ?? []), owedName(one, one.slug, host, playbook)])
+          onHosts.set(noteHost, [...(onHosts.get(noteHost) ?? []), owedName(follower, follower.slug, host, playbook)])
         }
-  if (followers.size === 0) return made
-  return made.map(one => {
-    const onHosts = followers.get(one)
-    if (onHosts === undefined) return one
-    return { ...one, steps: one.steps.map(step => noting(step, one.slug, onHosts.get(step.host) ?? [])) }
+  if (followers.size === 0) return expanded
+  return expanded.map(entry => {
+    const onHosts = followers.get(entry)
+    if (onHosts === undefined) return entry
+    return { ...entry, steps: entry.steps.map(step => noting(step, entry.slug, onHosts.get(step.host) ?? [])) }
   })
 }
 
 function noting(step: Step, slug: string, owed: readonly Owed[]): Step {
   if (owed.length === 0) return step
-  const first = note(slug, owed)
-  const leaves: readonly Check[] = owed.map(one => somethingOwed(step.host, one))
+  const noteOp = note(slug, owed)
+  const leaves: readonly Check[] = owed.map(name => somethingOwed(step.host, name))
   const { undo } = step
   return {
     ...step,
-    run: before(first, step.run),
+    run: before(noteOp, step.run),
     leaves,
-    ...(undo !== undefined && { undo: { ...undo, run: before(first, undo.run) } satisfies Change }),
+    ...(undo !== undefined && { undo: { ...undo, run: before(noteOp, undo.run) } satisfies Change }),
   }
 }
 
-/** Right before the first op that may change anything: a new text that waits beside its file, and is tried there, changes nothing. */
-function before(first: Op, run: readonly Op[]): readonly Op[] {
-  const at = run.findIndex(op => !isTrial(op))
-  return at < 0 ? run : [...run.slice(0, at), first, ...run.slice(at)]
+/** Inserts the note just before the first operation that changes anything. Writing and validating a temporary file is not a change. */
+function before(noteOp: Op, run: readonly Op[]): readonly Op[] {
+  const index = run.findIndex(op => !isTrial(op))
+  return index < 0 ? run : [...run.slice(0, index), noteOp, ...run.slice(index)]
 }
 
 function isTrial(op: Op): boolean {
@@ -112,13 +110,12 @@ function isTrial(op: Op): boolean {
   return 'await' in op || 'ask' in op || ('write' in op && op.replaces !== undefined)
 }
 
-/** Nothing changes by it. One without an action has a finding of its own. */
+/** True if the step only waits. A step without an action is reported by another rule. */
 function isStill({ spec: { actions, whole = [] } }: Entry): boolean {
   const kinds = [...actions, ...whole].map(({ kind }) => kind)
   return kinds.length > 0 && kinds.every(kind => still.includes(kind))
 }
 
-/** What is wrong with `onChange` as written. */
 export function changeFindings(entry: Entry, entries: readonly Entry[]): readonly Finding[] {
   const { spec, path } = entry
   const [action] = spec.actions
@@ -147,15 +144,15 @@ export function changeFindings(entry: Entry, entries: readonly Entry[]): readonl
   const earlier = entries.slice(0, at)
   for (const [i, name] of spec.onChange.entries()) {
     const here = [...path, 'onChange', i]
-    const causes = earlier.filter(one => isCalled(one, name, entry))
+    const causes = earlier.filter(other => isCalled(other, name, entry))
     const [cause] = causes
     if (cause === undefined) {
-      const isLater = entries.some(one => isCalled(one, name, entry))
+      const isLater = entries.some(other => isCalled(other, name, entry))
       const help = isLater
         ? 'what follows a change stands after it in the list'
         : suggestion(
             name,
-            [...new Set(earlier.flatMap(one => [one.spec.name, ...one.groups.map(group => group.name)]))],
+            [...new Set(earlier.flatMap(other => [other.spec.name, ...other.groups.map(group => group.name)]))],
             'steps before it',
           )
       found.push(find('RB0917', here, `no step before this one is called '${name}'`, help))
@@ -168,7 +165,7 @@ export function changeFindings(entry: Entry, entries: readonly Entry[]): readonl
           'name a step that does',
         ),
       )
-    else if (isReboot(entry) && !causes.some(one => one.spec.hosts.some(host => spec.hosts.includes(host))))
+    else if (isReboot(entry) && !causes.some(other => other.spec.hosts.some(host => spec.hosts.includes(host))))
       found.push(
         find(
           'RB0917',
@@ -190,7 +187,7 @@ export function changeFindings(entry: Entry, entries: readonly Entry[]): readonl
   return found
 }
 
-/** Without `before` and `after` a step comes after everything. */
+/** True if the cause may run after the step. A step without `before` and `after` runs last, so it is always safe. */
 function isElsewhere(spec: StepSpec, cause: StepSpec): boolean {
   const isLast = spec.before === undefined && spec.after === undefined
   return !isLast && (spec.before !== cause.before || spec.after !== cause.after)

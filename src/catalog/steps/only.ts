@@ -3,26 +3,26 @@ import type { Choice } from '../../playbook/topology.ts'
 import type { Entry } from './entries.ts'
 import type { MadeSteps } from './make.ts'
 
-/** Whether a step is chosen by its name or that of a group around it. */
+/** True if `--only` names the step or an enclosing group, or names no steps at all. */
 export function isNamed({ spec, groups }: Entry, { steps }: Choice): boolean {
   return steps === undefined || [...groups, spec].some(({ name }) => steps.includes(name))
 }
 
-/** Own steps, those that are chosen and the others. */
+/** Splits the steps into those that `--only` selects and the rest. */
 export function parted(
-  made: readonly MadeSteps[],
+  expanded: readonly MadeSteps[],
   only: Choice | undefined,
 ): { readonly chosen: readonly MadeSteps[]; readonly others: readonly MadeSteps[] } {
-  if (only === undefined) return { chosen: made, others: [] }
-  const part = (is: boolean): readonly MadeSteps[] =>
-    made.flatMap(one => {
-      const steps = one.steps.filter(({ host }) => (isNamed(one, only) && only.hosts.includes(host)) === is)
-      return steps.length === 0 ? [] : [{ ...one, steps }]
+  if (only === undefined) return { chosen: expanded, others: [] }
+  const filterSteps = (isSelected: boolean): readonly MadeSteps[] =>
+    expanded.flatMap(entry => {
+      const steps = entry.steps.filter(({ host }) => (isNamed(entry, only) && only.hosts.includes(host)) === isSelected)
+      return steps.length === 0 ? [] : [{ ...entry, steps }]
     })
-  return { chosen: part(true), others: part(false) }
+  return { chosen: filterSteps(true), others: filterSteps(false) }
 }
 
-/** Whether something at this place of the playbook, on this host, matters to what is chosen. */
+/** True if a problem at this playbook path and host concerns a step that `--only` selects. */
 export function isAbout(
   path: Entry['path'],
   host: HostName,
@@ -31,7 +31,7 @@ export function isAbout(
 ): boolean {
   if (only === undefined) return true
   if (!only.hosts.includes(host)) return false
-  // Of a group it matters to all that is inside.
-  const around = path.slice(0, path.findLastIndex((_, i) => path[i - 1] === 'steps') + 1)
-  return entries.some(entry => isNamed(entry, only) && around.every((part, i) => part === entry.path[i]))
+  // A problem in a group concerns every step inside the group.
+  const stepPath = path.slice(0, path.findLastIndex((_, i) => path[i - 1] === 'steps') + 1)
+  return entries.some(entry => isNamed(entry, only) && stepPath.every((key, i) => key === entry.path[i]))
 }

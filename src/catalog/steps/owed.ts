@@ -16,7 +16,7 @@ done
 echo end`
 const LIST_NAME = 'runbook-owed-list'
 
-/** Lines `NAME RUN` with an end that says that all have come. */
+/** Parses `NAME RUN` lines. The last line must be `end`, which proves that the output is complete. */
 function linesOf({ code, stdout }: Exit): { readonly [name: string]: string } | null | undefined {
   const lines = stdout.split('\n')
   if (code !== 0 || lines.at(-2) !== 'end') return undefined
@@ -24,7 +24,7 @@ function linesOf({ code, stdout }: Exit): { readonly [name: string]: string } | 
   return notes.length === 0 ? null : Object.fromEntries(notes.map(([name = '', run = '']) => [name, run]))
 }
 
-/** What steps that change something have noted for one that is to follow. */
+/** The pending notes of one `onChange` step: for each triggering step, the id of the run that wrote the note. */
 export const owedFact: Fact<{ readonly [cause: string]: string }> = {
   name: OWED_FACT,
   about:
@@ -47,10 +47,10 @@ done
 echo end`
 const ALL_NAME = 'runbook-owed-all'
 
-/** The run that left a note, by the step that is owed. */
+/** The id of the run that wrote each note, by the name of the pending step. */
 export type Notes = { readonly [step: string]: string }
 
-/** All that is owed of a playbook on a host: what no step of it does any more would stay for ever. */
+/** All pending notes of a playbook on a host. Used to find the notes of steps that were renamed or deleted. */
 export const notesFact: Fact<Notes> = {
   name: 'step.notes',
   about:
@@ -61,10 +61,9 @@ export const notesFact: Fact<Notes> = {
   parse: linesOf,
 }
 
-/** The same where no step follows a change: notes may be left of one that did. */
+/** Volatile variant of `notesFact`, for playbooks that no longer have any `onChange`. */
 export const oldNotesFact: Fact<Notes> = { ...notesFact, name: 'step.oldNotes', volatile: true }
 
-/** The folder of a step's notes on the twin. */
 function folderOf(step: string): string {
   return `${step.endsWith('+boot') ? BOOT_PLACE : '/var/lib/runbook/owed'}/${step}`
 }
@@ -74,28 +73,26 @@ export function noteOnTwin(estate: Estate, host: string, step: string, cause: st
   files[`${folderOf(step)}/${cause}`] ??= { content: `${run}\n`, mode: '0600' }
 }
 
-/** Takes the notes of a step away on the twin. */
 export function settle(estate: Estate, host: string, step: string): void {
   const files = estate.hosts[host]?.files ?? {}
   for (const path of Object.keys(files))
     if (path.startsWith(`${folderOf(step)}/`)) Reflect.deleteProperty(files, path)
 }
 
-/** Does something on the twin once a command has ended well. */
+/** Calls `onSuccess` when a simulated command exits with 0, either now or when it finishes later. */
 export function afterwards(
-  seen: Exit | Pending | undefined,
+  result: Exit | Pending | undefined,
   estate: Estate,
-  act: (estate: Estate) => void,
+  onSuccess: (estate: Estate) => void,
 ): Exit | Pending | undefined {
-  const ended = (done: Exit, now: Estate): Exit => {
-    if (done.code === 0) act(now)
-    return done
+  const handleExit = (finished: Exit, now: Estate): Exit => {
+    if (finished.code === 0) onSuccess(now)
+    return finished
   }
-  if (seen === undefined) return undefined
-  return 'finish' in seen ? { ...seen, finish: now => ended(seen.finish(now), now) } : ended(seen, estate)
+  if (result === undefined) return undefined
+  return 'finish' in result ? { ...result, finish: now => handleExit(result.finish(now), now) } : handleExit(result, estate)
 }
 
-/** Notes on the twin. */
 export const answerOwed: Model = (line, host, estate, within) => {
   const script = scriptOf(line)
   const [first = '', second = '', ...rest] = script?.words ?? []

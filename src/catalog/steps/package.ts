@@ -9,10 +9,7 @@ import { answerUpgrades, upgradeDeed, upgradesFact, versionsFact } from './upgra
 import { Mistake } from './mistake.ts'
 import { wantedFact } from './reboot.ts'
 
-/**
- * An index that is too old is renewed once. Nothing is taken away for it: apt
- * would remove a Docker Engine for a package that it conflicts with.
- */
+/** Installs packages, and retries once after refreshing the index. `--no-remove` stops apt from removing a conflicting Docker Engine. */
 const INSTALL = `${APT}
 if command -v apt-get >/dev/null; then
   export DEBIAN_FRONTEND=noninteractive
@@ -24,8 +21,8 @@ elif command -v yum >/dev/null; then exec yum -q -y install $(printf '%s\\n' "$@
 else echo 'neither apt-get, dnf nor yum is on this host' >&2; exit 3; fi`
 
 /**
- * Words: names, '--', and what goes for them. Both happen at once where apt is, and only when nothing else would have to go. dnf has no word for
- * that: there the old ones go first.
+ * Replaces packages. Arguments: new packages, `--`, old packages. Fails if any other package would be removed. apt does both in
+ * one transaction. With dnf the old packages are removed first.
  */
 const REPLACE = `${APT}
 new=''
@@ -54,7 +51,10 @@ else
   "$dnf" -q -y install $(printf '%s\\n' $new | sed 's/=/-/')
 fi`
 
-/** Only what is there: apt refuses all names for one that it does not know. And nothing along with it, which could be a Docker Engine. */
+/**
+ * Removes packages. Passes only installed ones, because apt fails on an unknown name. Refuses to remove dependents, such as a
+ * Docker Engine.
+ */
 const REMOVE = `${APT}
 if command -v apt-get >/dev/null; then
   export DEBIAN_FRONTEND=noninteractive
@@ -66,7 +66,6 @@ else
   if command -v dnf >/dev/null; then exec dnf -q -y remove "$@"; else exec yum -q -y remove "$@"; fi
 fi`
 
-/** Packages of the distribution, there or not there. @throws Mistake */
 function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site, at: Mistake['path']): Deed {
   const names = read.list(spec.names, [...at, 'names'])
   for (const [i, name] of names.entries()) {
@@ -107,49 +106,48 @@ function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site,
         `'${name}' cannot be replaced`,
         'the name of a package, which goes when the others come',
       )
-  const newest = spec.state === 'latest' ? upgradeDeed(host, spec, names, facts) : { goal: [], run: [] }
+  const upgrade = spec.state === 'latest' ? upgradeDeed(host, spec, names, facts) : { goal: [], run: [] }
   const install =
     replaced.length === 0
       ? ['sh', '-c', INSTALL, 'runbook-step-install', ...names]
       : ['sh', '-c', REPLACE, 'runbook-step-replace', ...names, '--', ...replaced]
   return {
     goal: [
-      ...names.map(one => {
-        const [name = '', version] = one.split('=')
+      ...names.map(entry => {
+        const [name = '', version] = entry.split('=')
         const is = isWanted ? (version === undefined ? {} : { version }) : null
         return { fact: 'os.package', host, args: { name }, is }
       }),
       ...replaced.map(name => ({ fact: 'os.package', host, args: { name }, is: null })),
-      ...newest.goal,
+      ...upgrade.goal,
     ],
     run: [
       {
         exec: isWanted
           ? { argv: install }
           : {
-              argv: ['sh', '-c', REMOVE, 'runbook-step-remove', ...names.map(one => one.replace(/=.*/, ''))],
+              argv: ['sh', '-c', REMOVE, 'runbook-step-remove', ...names.map(entry => entry.replace(/=.*/, ''))],
             },
         timeoutSeconds: 1_200,
       },
-      ...newest.run,
+      ...upgrade.run,
     ],
     withinSeconds: 10,
     takes,
   }
 }
 
-/** A package brings files, accounts and services that mostly bear its name. */
-function touchedByPackages(deed: Deed): Touches {
-  const upgraded = deed.goal.flatMap(({ args }) => (member(args, 'packages') ?? []) as readonly string[])
+/** A package installs files, accounts and services that are usually named after it. */
+function touchedByPackages(draft: Deed): Touches {
+  const upgraded = draft.goal.flatMap(({ args }) => (member(args, 'packages') ?? []) as readonly string[])
   return {
-    names: [...new Set([...goalArguments(deed, 'name'), ...upgraded.map(one => one.replace(/[:=].*/, ''))])],
+    names: [...new Set([...goalArguments(draft, 'name'), ...upgraded.map(entry => entry.replace(/[:=].*/, ''))])],
     facts: [upgradesFact.name, versionsFact.name, wantedFact.name],
     addsUnknown: true,
     programs: { spare: [] },
   }
 }
 
-/** Packages on the twin, from the archive of its operating system. */
 const answerPackages: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   if (script?.name === 'runbook-step-replace') {
@@ -176,7 +174,7 @@ const answerPackages: Answer = (line, host, estate) => {
     const offered = os.archive[name] ?? { version: version ?? '1.0', unit: name }
     if (os.lacks?.includes(name)) return exit(100, '', `E: Unable to locate package ${name}\n`)
     os.packages[name] = version ?? offered.version
-    // Whether a package that is not listed starts what it brings, nobody knows: then a step that does has something to do.
+    // Assume that an unknown package does not start its service, so that a later `service` step has work to do.
     const starts = os.archive[name] !== undefined
     if (offered.unit !== undefined) os.services[offered.unit] ??= { active: starts, enabled: starts }
   }

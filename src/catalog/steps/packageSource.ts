@@ -10,7 +10,10 @@ import { upgradesFact, versionsFact } from './upgrade.ts'
 
 const NAME = 'runbook-step-source'
 
-/** Words: the file of the source, its name. One that cannot be read is taken away again, so that the step is not taken for done. */
+/**
+ * Fetches the index of a package source. Arguments: source file, name. Deletes the file on failure, so that the step does not
+ * count as done.
+ */
 const READ = `${APT}
 file=$1 name=$2
 if command -v apt-get >/dev/null; then
@@ -24,7 +27,6 @@ exit 1`
 
 const RED_HAT = /^(rhel|centos|rocky|almalinux|ol|fedora|amzn)$/
 
-/** Where packages come from besides the distribution. @throws Mistake, Undecided */
 function packageSourceDeed(spec: PackageSourceSpec, { host, read }: Site, at: Mistake['path']): Deed {
   const { machine } = read.scope
   if (machine === undefined)
@@ -57,13 +59,13 @@ function packageSourceDeed(spec: PackageSourceSpec, { host, read }: Site, at: Mi
       `'${url}' is no address`,
       'it begins with https:// or http://',
     )
-  const words = (given: readonly string[], part: 'suites' | 'components'): readonly string[] =>
-    read.list(given, [...at, part]).map((one, i) => {
-      if (/^[A-Za-z0-9.][A-Za-z0-9._/-]*$/.test(one)) return one
-      throw new Mistake('RB0907', [...at, part, i], `'${one}' is none`, 'one word')
+  const readWords = (given: readonly string[], part: 'suites' | 'components'): readonly string[] =>
+    read.list(given, [...at, part]).map((word, i) => {
+      if (/^[A-Za-z0-9.][A-Za-z0-9._/-]*$/.test(word)) return word
+      throw new Mistake('RB0907', [...at, part, i], `'${word}' is none`, 'one word')
     })
-  const suites = words(spec.suites ?? [], 'suites')
-  const components = words(spec.components ?? ['main'], 'components')
+  const suites = readWords(spec.suites ?? [], 'suites')
+  const components = readWords(spec.components ?? ['main'], 'components')
   if (!isRedHat && suites.length === 0)
     throw new Mistake(
       'RB0903',
@@ -98,7 +100,7 @@ function packageSourceDeed(spec: PackageSourceSpec, { host, read }: Site, at: Mi
   }
 }
 
-/** The twin has every package already. */
+/** Always succeeds, because simulated hosts can already install every package. */
 const answerSources: Answer = line => (scriptOf(line)?.name === NAME ? exit(0) : undefined)
 
 export const packageSource: Action<PackageSourceSpec> = {

@@ -1,7 +1,7 @@
 import { finder } from '../../plan/finder.ts'
 import type { RulePage } from '../../plan/finding.ts'
 
-/** Pages of the codes of this folder, RB0901 to RB0939 and RB0960 to RB0979. */
+/** Explain pages for findings about playbook steps: RB0901 to RB0939 and RB0960 to RB0979. */
 export const pages: readonly RulePage[] = [
   {
     code: 'RB0901',

@@ -10,7 +10,7 @@ import { pretend, pretended } from './pretend.ts'
 const LOOK_NAME = 'runbook-step-password'
 const SET_NAME = 'runbook-step-password-set'
 
-/** The hash comes on standard input, and is compared there. */
+/** Compares the hash on standard input with the user's entry in /etc/shadow. */
 const LOOK = `read -r hash || [ -n "$hash" ] || exit 3
 line=$(getent shadow "$1")
 case $? in
@@ -35,7 +35,7 @@ esac
 echo "the password of $1 stays as it was: a hash is needed, as 'openssl passwd -6' prints it" >&2
 exit 1`
 
-/** Whether a user has this password, by its hash. Only root can tell. */
+/** Reports whether a user has the given password hash. Requires root. */
 export const passwordFact: Fact<'same' | 'other'> = {
   name: 'step.password',
   about:
@@ -46,13 +46,13 @@ export const passwordFact: Fact<'same' | 'other'> = {
     stdin: (member(args, 'hash') ?? '') as unknown as Value,
   }),
   parse({ code, stdout }) {
-    const said = stdout.trim()
+    const output = stdout.trim()
     if (code !== 0) return undefined
-    return said === 'none' ? null : said === 'same' || said === 'other' ? said : undefined
+    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
   },
 }
 
-/** @param value a secret, or the reference to one. @throws Mistake for anything else */
+/** Returns the check and the operation that set a password hash. @throws StepError unless `value` is a secret or a reference to one */
 export function passwordHash(
   host: string,
   name: string,
@@ -79,19 +79,19 @@ export function passwordHash(
   }
 }
 
-/** Passwords on the twin, which keeps no more than a mark of each. */
+/** Simulates passwords by storing a digest of each hash. */
 export const answerPasswords: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   if (script?.name !== LOOK_NAME && script?.name !== SET_NAME) return undefined
   const [name = ''] = script.words
   const user = pretended(estate, host).users[name]
-  const mark = createHash('sha256')
+  const digest = createHash('sha256')
     .update(line.stdin ?? '')
     .digest('hex')
   if (script.name === LOOK_NAME)
-    return exit(0, user === undefined ? 'none\n' : user.password === mark ? 'same\n' : 'other\n')
+    return exit(0, user === undefined ? 'none\n' : user.password === digest ? 'same\n' : 'other\n')
   if (user === undefined) return exit(1, '', `chpasswd: (user ${name}) pam_chauthtok() failed\n`)
-  const own = pretend(estate, host).users
-  own[name] = { ...user, password: mark }
+  const users = pretend(estate, host).users
+  users[name] = { ...user, password: digest }
   return exit(0)
 }

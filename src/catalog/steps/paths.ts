@@ -12,10 +12,9 @@ import { pathTells, thereTells } from './tells.ts'
 const SAME =
   'stat -c "%F|%a|%U|%G" -- "$1" || exit; if [ "$(sha256sum)" = "$(sha256sum <"$1")" ]; then echo same; else echo other; fi'
 
-/** The name by which the twin knows the script that puts a large file in its place. */
+/** Identifies the script that moves an uploaded file into place, so that the simulator can recognize it. */
 export const PLACE_NAME = 'runbook-step-place'
 
-/** Whether anything lies at `{path}`. */
 export const thereFact: Fact = {
   name: 'step.there',
   about: 'Whether anything exists at args {path}: true or false.',
@@ -28,35 +27,35 @@ export const thereFact: Fact = {
   shellCheck: (_, is) => thereTells(is),
 }
 
-/** What lies at `{path}`, without reading it: null, or `{kind, mode, owner, group}`. One process. */
+/** The type, mode, owner and group of a path, or null if it does not exist. Does not read the content. */
 export const pathFact: Fact = {
   name: 'step.path',
   about: "What is at args {path}: null, or {kind: 'file'|'directory'|'other', mode: '0755', owner, group}.",
   scope: 'host',
   probe: args => ({ argv: pathLook('path', textArg(args, 'path')) }),
-  parse: found => stat(found)?.seen,
+  parse: result => stat(result)?.seen,
   shellCheck: (_, is) => pathTells(is, true),
 }
 
-/** The same of a file, with the digest of what it says: `{kind, mode, owner, group, sha256}` (sha256 '' unless a file). */
+/** Like `pathFact`, plus the sha256 of the content ('' unless the path is a regular file). */
 export const fileFact: Fact = {
   name: 'step.file',
   about:
     'What is at args {path}: null, or {kind, mode, owner, group, sha256}; sha256 is empty unless it is a file.',
   scope: 'host',
   probe: args => ({ argv: pathLook('file', textArg(args, 'path')) }),
-  parse(found) {
-    const first = stat(found)
-    if (!first?.seen) return first?.seen
-    const sha256 = /^([0-9a-f]{64})\b/.exec(first.rest)?.[1] ?? ''
-    return first.seen.kind === 'file' && sha256 === '' ? undefined : { ...first.seen, sha256 }
+  parse(result) {
+    const parsed = stat(result)
+    if (!parsed?.seen) return parsed?.seen
+    const sha256 = /^([0-9a-f]{64})\b/.exec(parsed.rest)?.[1] ?? ''
+    return parsed.seen.kind === 'file' && sha256 === '' ? undefined : { ...parsed.seen, sha256 }
   },
   shellCheck: (_, is) => pathTells(is, false),
 }
 
 /**
- * Whether the file at `{path}` says what `{content}` does: null, or `{kind, mode, owner, group, same}`. For texts with secrets,
- * whose digest must not stand in a plan: the text goes to the host on standard input and is compared there.
+ * Like `pathFact`, plus whether the file has the given content. Used for content with secrets, whose digest must stay out of
+ * the plan. The content is sent on standard input and compared on the host.
  */
 export const sameFact: Fact = {
   name: 'step.same',
@@ -67,12 +66,12 @@ export const sameFact: Fact = {
     argv: ['sh', '-c', SAME, 'runbook-step-same', textArg(args, 'path')],
     stdin: (member(args, 'content') ?? '') as unknown as Value,
   }),
-  parse(found) {
-    const first = stat(found)
-    if (!first?.seen) return first?.seen
-    const answer = first.rest.trim()
-    if (first.seen.kind === 'file' && answer !== 'same' && answer !== 'other') return undefined
-    return { ...first.seen, same: answer === 'same' }
+  parse(result) {
+    const parsed = stat(result)
+    if (!parsed?.seen) return parsed?.seen
+    const answer = parsed.rest.trim()
+    if (parsed.seen.kind === 'file' && answer !== 'same' && answer !== 'other') return undefined
+    return { ...parsed.seen, same: answer === 'same' }
   },
   shellCheck: (_, is) => pathTells(is, false),
 }
@@ -82,12 +81,11 @@ interface Seen {
   readonly kind: 'file' | 'directory' | 'other'
 }
 
-/** The only words that count as that. */
 function isAbsent(stderr: string): boolean {
   return /No such file or directory/.test(stderr)
 }
 
-/** Undefined: could not tell. */
+/** Returns undefined if the output is inconclusive. `seen` is null if the path does not exist. */
 function stat({
   code,
   stdout,
@@ -101,7 +99,7 @@ function stat({
   return { seen: { kind, mode: mode.padStart(4, '0'), owner, group }, rest: rest.join('\n') }
 }
 
-/** What file, template and directory have in common, read for one host. */
+/** The path, mode and ownership of a file or folder on one host. */
 export interface Placing {
   readonly path: string
   readonly mode: string
@@ -116,39 +114,39 @@ export interface PlacingWords {
   readonly group?: string
 }
 
-/** @param pathOf what kind of path it takes. @throws Mistake */
+/** Evaluates and validates the path, mode, owner and group of a step. @throws StepError */
 export function placing(
-  what: PlacingWords,
+  spec: PlacingWords,
   defaultMode: string,
   { read }: Site,
-  path: Mistake['path'],
-  pathOf: typeof absolute = absolute,
+  at: Mistake['path'],
+  validatePath: typeof absolute = absolute,
 ): Placing {
-  const mode = what.mode === undefined ? defaultMode : read.text(what.mode, [...path, 'mode'])
+  const mode = spec.mode === undefined ? defaultMode : read.text(spec.mode, [...at, 'mode'])
   if (!/^[0-7]{3,4}$/.test(mode))
     throw new Mistake(
       'RB0907',
-      [...path, 'mode'],
+      [...at, 'mode'],
       `'${mode}' is no file mode`,
       "three or four octal digits in quotes, as in '0644'",
     )
   const owner =
-    what.owner === undefined
+    spec.owner === undefined
       ? undefined
-      : accountName(read.text(what.owner, [...path, 'owner']), [...path, 'owner'])
+      : accountName(read.text(spec.owner, [...at, 'owner']), [...at, 'owner'])
   const group =
-    what.group === undefined
+    spec.group === undefined
       ? undefined
-      : accountName(read.text(what.group, [...path, 'group']), [...path, 'group'])
+      : accountName(read.text(spec.group, [...at, 'group']), [...at, 'group'])
   return {
-    path: pathOf(read.text(what.path, [...path, 'path']), [...path, 'path']),
+    path: validatePath(read.text(spec.path, [...at, 'path']), [...at, 'path']),
     mode: mode.padStart(4, '0'),
     ...(owner !== undefined && { owner }),
     ...(group !== undefined && { group }),
   }
 }
 
-/** @throws Mistake unless it is a path from the top without detours */
+/** Returns the path without trailing slashes. @throws StepError unless it is absolute and free of `.`, `..` and `//` */
 export function absolute(path: string, at: Mistake['path']): string {
   const trimmed = path.length > 1 ? path.replace(/\/+$/, '') : path
   if (/^\/[^\u0000-\u001f]*$/.test(trimmed) && !/(^|\/)\.{1,2}(\/|$)|\/\//.test(trimmed)) return trimmed
@@ -160,7 +158,7 @@ export function absolute(path: string, at: Mistake['path']): string {
   )
 }
 
-/** The same of a file. With a slash at its end the folder is meant that the file shall lie in. @throws Mistake */
+/** Like `validateAbsolutePath`, but rejects a trailing slash, which would name a folder. */
 export function absoluteFile(path: string, at: Mistake['path']): string {
   if (!path.endsWith('/')) return absolute(path, at)
   throw new Mistake(
@@ -171,7 +169,6 @@ export function absoluteFile(path: string, at: Mistake['path']): string {
   )
 }
 
-/** A user's or group's name. @throws Mistake */
 export function accountName(name: string, at: Mistake['path']): string {
   if (/^[A-Za-z_][A-Za-z0-9_.-]{0,31}\$?$/.test(name)) return name
   throw new Mistake(
@@ -182,26 +179,25 @@ export function accountName(name: string, at: Mistake['path']): string {
   )
 }
 
-/** What of a placing can be checked. */
 export function placingIs({ mode, owner, group }: Placing): { readonly [name: string]: Json } {
   return { mode, ...(owner !== undefined && { owner }), ...(group !== undefined && { group }) }
 }
 
-/** Gives a path to whom it belongs; nothing when that is not said. */
+/** Returns the operations that set owner and group, or none if neither is given. */
 export function handOver({ path, mode, owner, group }: Placing): readonly Op[] {
   if (owner === undefined && group === undefined) return []
-  const to = group === undefined ? (owner ?? '') : `${owner ?? ''}:${group}`
+  const ownership = group === undefined ? (owner ?? '') : `${owner ?? ''}:${group}`
   return [
-    { exec: { argv: ['chown', to, path] }, timeoutSeconds: 30 },
-    // The kernel takes these bits away with the owner.
+    { exec: { argv: ['chown', ownership, path] }, timeoutSeconds: 30 },
+    // chown clears the setuid and setgid bits, so set the mode again.
     ...(mode.startsWith('0') ? [] : [{ exec: { argv: ['chmod', mode, path] }, timeoutSeconds: 30 }]),
   ]
 }
 
-/** The file has this text, which holds secrets or none. */
-export function fileSays(place: Placing, content: Value, host: string): Check {
-  const is = placingIs(place)
-  const { path } = place
+/** Returns a check that a file has the given content, mode and ownership. */
+export function fileSays(target: Placing, content: Value, host: string): Check {
+  const is = placingIs(target)
+  const { path } = target
   if (typeof content === 'string') {
     const sha256 = createHash('sha256').update(content).digest('hex')
     return { fact: fileFact.name, host, args: { path }, is: { kind: 'file', ...is, sha256 } }
@@ -216,10 +212,9 @@ export function fileSays(place: Placing, content: Value, host: string): Check {
   }
 }
 
-/** Files, folders and their owners on the twin. */
 export const answerPaths: Answer = (line, host, estate) => {
   const files = estate.hosts[host]?.files ?? {}
-  const shown = (asked: string): string | undefined => {
+  const statLine = (asked: string): string | undefined => {
     const path = asked.replace(/\/$/, '')
     const [user = 'root', group = 'root'] = (pretended(estate, host).owners[path] ?? 'root:root').split(':')
     const file = files[path]
@@ -234,26 +229,26 @@ export const answerPaths: Answer = (line, host, estate) => {
   const last = words.at(-1) ?? ''
   const asked = pathLookOf(line.argv)
   if (asked?.asks === 'there' || asked?.asks === 'path') {
-    const seen = shown(last)
-    return seen === undefined ? missing(last) : exit(0, asked.asks === 'there' ? 'there\n' : seen)
+    const status = statLine(last)
+    return status === undefined ? missing(last) : exit(0, asked.asks === 'there' ? 'there\n' : status)
   }
   if (script?.name === 'runbook-step-file' || script?.name === 'runbook-step-same') {
     const [path = ''] = script.words
-    const seen = shown(path)
-    if (seen === undefined) return missing(path)
+    const status = statLine(path)
+    if (status === undefined) return missing(path)
     const content = files[path]?.content
-    if (content === undefined) return exit(0, script.name === 'runbook-step-same' ? `${seen}other\n` : seen)
+    if (content === undefined) return exit(0, script.name === 'runbook-step-same' ? `${status}other\n` : status)
     if (script.name === 'runbook-step-same')
-      return exit(0, `${seen}${content === line.stdin ? 'same' : 'other'}\n`)
-    return exit(0, `${seen}${sumOf(content)}  -\n`)
+      return exit(0, `${status}${content === line.stdin ? 'same' : 'other'}\n`)
+    return exit(0, `${status}${sumOf(content)}  -\n`)
   }
   if (script?.name === PLACE_NAME) {
     const [part = '', sha256 = '', path = ''] = script.words
-    const came = files[part]
+    const uploaded = files[part]
     Reflect.deleteProperty(files, part)
-    if (came === undefined || sumOf(came.content) !== sha256 || files[`${path}/`] !== undefined)
+    if (uploaded === undefined || sumOf(uploaded.content) !== sha256 || files[`${path}/`] !== undefined)
       return exit(1, '', 'what came is not what was planned\n')
-    files[path] = came
+    files[path] = uploaded
     return exit(0)
   }
   if (program === 'chmod') {
@@ -266,12 +261,12 @@ export const answerPaths: Answer = (line, host, estate) => {
     return exit(0)
   }
   if (program === 'chown') {
-    const [to = '', path = ''] = words
-    if (shown(path) === undefined)
+    const [ownership = '', path = ''] = words
+    if (statLine(path) === undefined)
       return exit(1, '', `chown: cannot access '${path}': No such file or directory\n`)
     const [user = 'root', group = 'root'] = (pretended(estate, host).owners[path] ?? 'root:root').split(':')
-    const [newUser = '', newGroup = ''] = to.split(':')
-    // Packages bring users that the twin does not know.
+    const [newUser = '', newGroup = ''] = ownership.split(':')
+    // An unknown user may come from a package, so leave the command unsimulated instead of failing.
     if (newUser !== '' && !hasUser(estate, host, newUser)) return undefined
     const { owners } = pretend(estate, host)
     owners[path] = `${newUser === '' ? user : newUser}:${newGroup === '' ? group : newGroup}`
@@ -286,7 +281,7 @@ export const answerPaths: Answer = (line, host, estate) => {
   return undefined
 }
 
-/** A pretended host keeps of a large file only its digest. */
+/** A simulated host stores a large file as `sha256:DIGEST` instead of its content. */
 function sumOf(content: string): string {
   const [, sum] = /^sha256:([0-9a-f]{64})$/.exec(content) ?? []
   return sum ?? createHash('sha256').update(content).digest('hex')

@@ -2,7 +2,7 @@ import { shown } from './data.ts'
 import { Mistake } from './mistake.ts'
 import { stepTool } from './tools.ts'
 
-/** Whether each line has something that the pattern of RE2 matches. @throws Mistake when it is none, or looks beyond a line */
+/** Compiles an RE2 pattern into a test for one line. @throws StepError if the pattern is invalid or contains a line break */
 export function linePattern(pattern: string, at: Mistake['path']): (line: string) => boolean {
   const { RE2JS, RE2JSException } = stepTool('re2js')
   try {

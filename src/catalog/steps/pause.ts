@@ -3,10 +3,9 @@ import type { Action, Deed, Site } from './action.ts'
 import type { Mistake } from './mistake.ts'
 import { fileSays } from './paths.ts'
 
-/** Where answers are remembered, so that a second run does not ask again. */
+/** Confirmations are stored on the host, so that a second run does not ask again. */
 const ANSWERS = '/var/lib/runbook/answers'
 
-/** A person has to say yes before anything goes on. @throws Mistake */
 function pauseDeed(spec: PauseSpec, { host, slug, read }: Site, at: Mistake['path']): Deed {
   const message = read.text(spec.message, [...at, 'message'])
   const ask = { ask: message, answer: { enum: ['yes'] } }

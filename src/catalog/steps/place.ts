@@ -6,24 +6,24 @@ import type { MadeSteps } from './make.ts'
 import { find } from './pages.ts'
 import { inWaves } from './waves.ts'
 
-/** All steps, the person's own among them, and what is wrong with where those shall go. */
+/** The products' and the playbook's steps combined, and the findings about their placement. */
 export interface Placement {
   readonly steps: readonly Step[]
   readonly findings: readonly Finding[]
 }
 
 /**
- * Puts own steps at their points among the products' steps by adding to `needs`; no step is changed otherwise.
- * - before X: after all that X waits for; the first steps of X wait for it.
- * - after X: after the last steps of X; all that waits for X waits for it too.
- * - neither: after everything.
- * X is a product or a kind of step. Own steps at one point go in the order of the playbook: on a host one after another; where the
- * hosts differ from those of the step before, after all of it. Where many steps wait for many, a barrier stands between them.
- * @param kinds every kind of step that plans of this playbook may have
+ * Inserts the playbook's steps among the products' steps by extending `needs`. X is a product or a step kind:
+ * - `before: X` runs after the dependencies of X and before the first steps of X.
+ * - `after: X` runs after the last steps of X and before the dependents of X.
+ * - A step with neither runs last.
+ * Steps at the same position keep their playbook order on each host. If the set of hosts changes from one step to the next, the
+ * later step waits for all hosts.
+ * @param kinds returns every step kind that a plan of this playbook can contain
  */
 export function place(
   products: readonly ProductSteps[],
-  own: readonly MadeSteps[],
+  expanded: readonly MadeSteps[],
   kinds: () => ReadonlySet<string>,
 ): Placement {
   const findings: Finding[] = []
@@ -37,33 +37,33 @@ export function place(
     return kinds().has(point) ? 'none' : 'unknown'
   }
   const groups = new Map<string, MadeSteps[]>()
-  for (const one of own) {
-    const key = JSON.stringify([one.spec.after ?? null, one.spec.before ?? null])
+  for (const entry of expanded) {
+    const key = JSON.stringify([entry.spec.after ?? null, entry.spec.before ?? null])
     const group = groups.get(key)
-    if (group === undefined) groups.set(key, [one])
-    else group.push(one)
+    if (group === undefined) groups.set(key, [entry])
+    else group.push(entry)
   }
-  // Steps at a point go in first, so that those after everything come after them too.
+  // Insert steps with `before` or `after` first, so that steps without a position also come after them.
   const ordered = [...groups.values()].sort((a, b) => Number(isLast(a)) - Number(isLast(b)))
   for (const group of ordered) {
     const [first] = group
     if (first === undefined) continue
     const windows = { after: {} as Window, before: {} as Window }
-    const wrong = (['after', 'before'] as const).flatMap(key => {
+    const problems = (['after', 'before'] as const).flatMap(key => {
       const point = first.spec[key]
-      const seen = point === undefined ? {} : windowOf(key, point)
-      if (seen === 'none')
+      const window = point === undefined ? {} : windowOf(key, point)
+      if (window === 'none')
         return told('RB0912', group, key, `this plan has no step '${point ?? ''}', so the step is left out`)
-      if (seen !== 'unknown') {
-        windows[key] = seen
+      if (window !== 'unknown') {
+        windows[key] = window
         return []
       }
       const names = [...products.map(({ name }) => name), ...kinds()].sort()
       const help = `products and kinds of steps here: ${names.join(', ')}`
       return told('RB0910', group, key, `nothing here is called '${point ?? ''}'`, help)
     })
-    findings.push(...wrong)
-    if (wrong.length > 0) continue
+    findings.push(...problems)
+    if (problems.length > 0) continue
     const after = windows.after.after ?? windows.before.after
     const before = windows.before.before ?? windows.after.before
     if (after !== undefined && before !== undefined && graph.leads(before, after)) {
@@ -79,19 +79,19 @@ export function place(
   return { steps: graph.steps(), findings }
 }
 
-/** More pairs of steps than these, each of which would wait for the other, get a barrier: smaller plans are easier to read without. */
+/** Above this number of dependency edges between two stages, a barrier step is inserted. Smaller plans read better without one. */
 const MOST_PAIRS = 1000
 
-/** Between which steps something goes. */
+/** The steps between which a playbook step is inserted. */
 interface Window {
   readonly after?: readonly StepId[]
   readonly before?: readonly StepId[]
 }
 
-/** A product that has nothing to do here is a point all the same: between its neighbours. */
+/** A product without steps still marks a position, between the products before and after it. */
 function productWindow(key: 'after' | 'before', index: number, products: readonly ProductSteps[]): Window {
-  const own = products[index]?.steps ?? []
-  if (own.length > 0) return { [key]: idsOf(own) }
+  const ownSteps = products[index]?.steps ?? []
+  if (ownSteps.length > 0) return { [key]: idsOf(ownSteps) }
   const earlier = products.slice(0, index).findLast(({ steps }) => steps.length > 0)
   if (earlier !== undefined) return { after: idsOf(earlier.steps) }
   const later = products.slice(index).find(({ steps }) => steps.length > 0)
@@ -102,8 +102,8 @@ function idsOf(steps: readonly Step[]): readonly StepId[] {
   return steps.map(step => step.id)
 }
 
-function isLast([one]: readonly MadeSteps[]): boolean {
-  return one?.spec.after === undefined && one?.spec.before === undefined
+function isLast([first]: readonly MadeSteps[]): boolean {
+  return first?.spec.after === undefined && first?.spec.before === undefined
 }
 
 function told(
@@ -117,12 +117,12 @@ function told(
 }
 
 function put(
-  made: readonly MadeSteps[],
+  expanded: readonly MadeSteps[],
   graph: Graph,
   after: readonly StepId[] | undefined,
   before: readonly StepId[] | undefined,
 ): void {
-  const group = inWaves(made).filter(({ steps }) => steps.length > 0)
+  const group = inWaves(expanded).filter(({ steps }) => steps.length > 0)
   const last = group.at(-1)
   if (last === undefined) return
   const entry =
@@ -133,17 +133,17 @@ function put(
         : graph.ends()
   const followers =
     before !== undefined ? graph.firstOf(before) : after !== undefined ? graph.waitingFor(after) : []
-  /** The last step on each host so far. */
+  /** The most recently inserted step on each host. */
   let previous = new Map<HostName, Step>()
-  for (const one of stagesOf(group)) {
-    const hosts = new Set(one.steps.map(({ host }) => host))
+  for (const stage of stagesOf(group)) {
+    const hosts = new Set(stage.steps.map(({ host }) => host))
     const sameHosts = isSame([...hosts], [...previous.keys()])
-    const all = previous.size === 0 ? entry : idsOf([...previous.values()])
-    const needs = sameHosts ? [] : graph.gathered(all, hosts.size, () => barrier('before', one, all))
+    const predecessors = previous.size === 0 ? entry : idsOf([...previous.values()])
+    const needs = sameHosts ? [] : graph.gathered(predecessors, hosts.size, () => barrier('before', stage, predecessors))
     const last = new Map<HostName, Step>()
-    for (const step of one.steps) {
-      const own = last.get(step.host) ?? (sameHosts ? previous.get(step.host) : undefined)
-      graph.add({ ...step, needs: own === undefined ? needs : [own.id] })
+    for (const step of stage.steps) {
+      const predecessor = last.get(step.host) ?? (sameHosts ? previous.get(step.host) : undefined)
+      graph.add({ ...step, needs: predecessor === undefined ? needs : [predecessor.id] })
       last.set(step.host, step)
     }
     previous = last
@@ -153,22 +153,22 @@ function put(
   for (const follower of followers) graph.need(follower, needs)
 }
 
-/** What one entry became for each of its items goes side by side on its hosts: one host's list holds up no other. */
-function stagesOf(made: readonly MadeSteps[]): readonly MadeSteps[] {
+/** Merges the items of a `forEach` step into one stage, so that each host works through its list independently. */
+function stagesOf(expanded: readonly MadeSteps[]): readonly MadeSteps[] {
   const stages: MadeSteps[] = []
-  for (const one of made) {
+  for (const entry of expanded) {
     const last = stages.at(-1)
-    if (last?.path.join() !== one.path.join() || one.spec.forEach === undefined) stages.push(one)
-    else stages.splice(-1, 1, { ...last, steps: [...last.steps, ...one.steps] })
+    if (last?.path.join() !== entry.path.join() || entry.spec.forEach === undefined) stages.push(entry)
+    else stages.splice(-1, 1, { ...last, steps: [...last.steps, ...entry.steps] })
   }
   return stages
 }
 
-function isSame(some: readonly HostName[], others: readonly HostName[]): boolean {
-  return some.length === others.length && some.every((host, i) => host === others[i])
+function isSame(hosts: readonly HostName[], others: readonly HostName[]): boolean {
+  return hosts.length === others.length && hosts.every((host, i) => host === others[i])
 }
 
-/** Steps and what waits for what. */
+/** The dependency graph of a plan's steps. */
 class Graph {
   readonly #steps: Map<StepId, Step>
   constructor(steps: readonly Step[]) {
@@ -186,35 +186,35 @@ class Graph {
     if (step !== undefined) this.#steps.set(id, { ...step, needs: [...new Set([...step.needs, ...more])] })
   }
   /**
-   * What so many steps need so that each comes after all of these: these themselves, or a barrier that does. Without it a plan would grow
-   * with the square of the hosts.
+   * Returns the dependencies that make `followers` steps wait for all of `ids`: the ids themselves, or one new barrier. The
+   * barrier keeps the plan from growing quadratically with the number of hosts.
    */
-  gathered(ids: readonly StepId[], followers: number, make: () => Step): readonly StepId[] {
+  gathered(ids: readonly StepId[], followers: number, createBarrier: () => Step): readonly StepId[] {
     if (ids.length < 2 || followers < 2 || ids.length * followers <= MOST_PAIRS) return ids
-    const one = make()
-    this.add(one)
-    return [one.id]
+    const barrierStep = createBarrier()
+    this.add(barrierStep)
+    return [barrierStep.id]
   }
-  /** Those that no step waits for. */
+  /** Returns the steps that no other step depends on. */
   ends(): readonly StepId[] {
     const needed = new Set(this.steps().flatMap(step => step.needs))
     return [...this.#steps.keys()].filter(id => !needed.has(id))
   }
-  /** Those of a set that wait for none of it. */
+  /** Returns the given steps that do not depend on another of the given steps. */
   firstOf(ids: readonly StepId[]): readonly StepId[] {
     const later = this.#behind(ids)
     return ids.filter(id => !later.has(id))
   }
-  /** Those of a set that none of it waits for. */
+  /** Returns the given steps that none of the given steps depends on. */
   lastOf(ids: readonly StepId[]): readonly StepId[] {
     const inner = this.#before(ids)
     return ids.filter(id => !inner.has(id))
   }
-  /** What the first steps of a set wait for. */
+  /** Returns the direct dependencies of the earliest of the given steps. */
   waitedForBy(ids: readonly StepId[]): readonly StepId[] {
     return [...new Set(this.firstOf(ids).flatMap(id => this.#steps.get(id)?.needs ?? []))]
   }
-  /** What comes after a set and not before any of it, and waits for it at once or through what lies between. */
+  /** Returns the first steps that come after the given steps and before none of them. */
   waitingFor(ids: readonly StepId[]): readonly StepId[] {
     const set = new Set(ids)
     const before = this.#before(ids)
@@ -229,17 +229,17 @@ class Graph {
       )
       .map(({ id }) => id)
   }
-  /** Whether any step of the second set waits for one of the first, or is one. */
+  /** True if a step in `to` depends on a step in `from`, or is in both lists. */
   leads(from: readonly StepId[], to: readonly StepId[]): boolean {
     const behind = this.#before(to)
     const targets = new Set(to)
     return from.some(id => behind.has(id) || targets.has(id))
   }
-  /** All that these wait for, near and far; a member is in it only when another waits for it. */
+  /** Returns the transitive dependencies of the given steps. */
   #before(ids: readonly StepId[]): ReadonlySet<StepId> {
     return reached(ids, id => this.#steps.get(id)?.needs ?? [])
   }
-  /** All that waits for these, near and far; a member is in it only when it waits for another. */
+  /** Returns the transitive dependents of the given steps. */
   #behind(ids: readonly StepId[]): ReadonlySet<StepId> {
     const followers = new Map<StepId, StepId[]>()
     for (const { id, needs } of this.#steps.values())
@@ -252,14 +252,14 @@ class Graph {
   }
 }
 
-function reached(ids: readonly StepId[], next: (id: StepId) => readonly StepId[]): ReadonlySet<StepId> {
+function reached(ids: readonly StepId[], neighboursOf: (id: StepId) => readonly StepId[]): ReadonlySet<StepId> {
   const seen = new Set<StepId>()
-  const open = [...ids]
-  for (let id = open.pop(); id !== undefined; id = open.pop())
-    for (const one of next(id)) {
-      if (seen.has(one)) continue
-      seen.add(one)
-      open.push(one)
+  const pending = [...ids]
+  for (let id = pending.pop(); id !== undefined; id = pending.pop())
+    for (const neighbour of neighboursOf(id)) {
+      if (seen.has(neighbour)) continue
+      seen.add(neighbour)
+      pending.push(neighbour)
     }
   return seen
 }

@@ -1,8 +1,8 @@
 import type { Estate } from '../../twin/estate.ts'
 
-/** What the twin keeps of a host for own steps, at `state.steps`. */
+/** The state that playbook steps keep on a simulated host, stored at `state.steps`. */
 export interface Pretended {
-  /** path → 'user:group'; root:root where nothing stands. */
+  /** 'user:group' by path. A path that is not listed belongs to root:root. */
   readonly owners: { [path: string]: string }
   readonly users: {
     [name: string]: {
@@ -15,15 +15,15 @@ export interface Pretended {
       password?: string
     }
   }
-  /** Groups that are nobody's own, with their ids. Absent where none was ever made. */
+  /** Group ids by name, without the users' personal groups. */
   groups?: { readonly [name: string]: number }
-  /** Time zone, locale and loaded modules, by name. */
+  /** Time zone, locale and loaded kernel modules. */
   system?: { readonly [name: string]: string }
   readonly mounts: { [path: string]: { source: string; type: string; options?: string } }
   readonly sysctl: { [name: string]: string }
-  /** Servers that HAProxy does not send to, as BACKEND/SERVER. */
+  /** Drained HAProxy servers, as BACKEND/SERVER. */
   drained?: readonly string[]
-  /** How often it was started anew. */
+  /** Number of reboots. */
   boots?: number
 }
 
@@ -39,22 +39,22 @@ const fresh: Pretended = {
   },
 }
 
-/** To read: a host that was never changed is not changed by looking. */
+/** Returns the state for reading. Does not create it, so that read-only commands leave the host unchanged. */
 export function pretended(estate: Estate, host: string): Pretended {
   return (estate.hosts[host]?.state['steps'] as unknown as Pretended | undefined) ?? fresh
 }
 
-/** Users of every machine, as their installer leaves it. */
+/** Users that exist on every fresh installation. */
 const SYSTEM_USERS = ['bin', 'daemon', 'games', 'mail', 'man', 'nobody', 'sync', 'sys', 'www-data']
 
 export function hasUser(estate: Estate, host: string, name: string): boolean {
   return pretended(estate, host).users[name] !== undefined || SYSTEM_USERS.includes(name)
 }
 
-/** To change in place. */
+/** Returns the state for modification, and creates it if needed. */
 export function pretend(estate: Estate, host: string): Pretended {
-  const on = estate.hosts[host]
-  if (on === undefined) throw new Error(`the estate has no host ${host}`)
-  on.state['steps'] ??= structuredClone(fresh) as unknown as NonNullable<(typeof on.state)[string]>
-  return on.state['steps'] as unknown as Pretended
+  const simulatedHost = estate.hosts[host]
+  if (simulatedHost === undefined) throw new Error(`the estate has no host ${host}`)
+  simulatedHost.state['steps'] ??= structuredClone(fresh) as unknown as NonNullable<(typeof simulatedHost.state)[string]>
+  return simulatedHost.state['steps'] as unknown as Pretended
 }

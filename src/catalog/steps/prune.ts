@@ -11,10 +11,13 @@ import type { Put } from './puts.ts'
 
 const NAME = 'runbook-step-others'
 
-/** Whoever has more than that in a folder has named the wrong one. */
+/** More extra files than this suggest that the playbook names the wrong folder. */
 const MOST = 200
 
-/** Word: path. What may be there comes on standard input, with a slash behind what stays with all that is in it. Of a folder that may not, its own name is enough. */
+/**
+ * Lists the unexpected entries of the folder in $1. Standard input lists the allowed names, where a trailing slash allows a
+ * whole subtree. An unexpected folder is listed without its content.
+ */
 const LOOK = `if ! said=$(LC_ALL=C stat -L -c %F -- "$1" 2>&1); then
   case $said in *'No such file or directory'*) echo end; exit ;; *) echo "$said" >&2; exit 3 ;; esac
 fi
@@ -27,7 +30,7 @@ cd -- "$1" && all=$(find . -mindepth 1) || exit 3
 }
 END { print "end" }'`
 
-/** What is in a folder besides what may be there. A name that ends with a slash stands for all below it too. */
+/** The entries of a folder that are not in `keep`. A name with a trailing slash keeps its whole subtree. */
 export const othersFact: Fact<{ readonly others: readonly string[] }> = {
   name: 'step.others',
   about: `What is in the folder at args {path} besides args {keep}: {others}, at most ${MOST + 1} names.`,
@@ -45,59 +48,59 @@ export const othersFact: Fact<{ readonly others: readonly string[] }> = {
   },
 }
 
-/** What may be in a folder: what was copied there, and what other steps put there, whatever is in it. @throws Mistake */
+/** Returns the names that pruning keeps: the copied files, and everything that other steps create in the folder. @throws StepError */
 function allowedIn(
   path: string,
-  own: readonly string[],
+  copiedNames: readonly string[],
   puts: readonly Put[],
   at: Mistake['path'],
 ): readonly string[] {
   const below = puts.map(put => ({ ...put, name: `${put.path.replace(/\/+$/, '')}/` }))
-  const copied = new Set(own)
+  const copied = new Set(copiedNames)
   const nameIn = (name: string): string => name.slice(path.length + 1, -1)
-  const mixed = below.find(
+  const conflict = below.find(
     ({ name, isOpen }) => isOpen && (`${path}/`.startsWith(name) || copied.has(nameIn(name))),
   )
-  if (mixed !== undefined)
+  if (conflict !== undefined)
     throw new Mistake(
       'RB0916',
       [...at, 'prune'],
-      `'${mixed.by}' also puts files into ${path}, and which ones cannot be told: they would be removed`,
+      `'${conflict.by}' also puts files into ${path}, and which ones cannot be told: they would be removed`,
       "delete 'prune', or give each a folder of its own",
     )
   const names = new Set(below.flatMap(({ name }) => (name.startsWith(`${path}/`) ? nameIn(name) : [])))
   const others = [...names].filter(name => name !== '' && !copied.has(name))
-  const whole = others.filter(
+  const keptTrees = others.filter(
     name => !foldersOf(name).some(folder => names.has(folder) && !copied.has(folder)),
   )
-  return [...new Set([...own, ...whole.flatMap(foldersOf), ...whole.map(name => `${name}/`)])]
+  return [...new Set([...copiedNames, ...keptTrees.flatMap(foldersOf), ...keptTrees.map(name => `${name}/`)])]
 }
 
-/** 'a' and 'a/b' of 'a/b/c' */
+/** Returns ['a', 'a/b'] for 'a/b/c'. */
 function foldersOf(name: string): readonly string[] {
   const parts = name.split('/')
   return parts.slice(1).map((_, i) => parts.slice(0, i + 1).join('/'))
 }
 
-/** Takes away what the plan names. @throws Mistake, Undecided */
+/** Builds a step that deletes exactly the extra files found during planning. @throws StepError, UndecidedError */
 export function pruneDeed(
-  { path: words, keep: own = [] }: FileSpec,
+  { path: rawPath, keep: copiedNames = [] }: FileSpec,
   { host, read, facts = new Map(), puts }: Site,
   at: Mistake['path'],
 ): Deed {
-  const path = absolute(read.text(words, [...at, 'path']), [...at, 'path'])
+  const path = absolute(read.text(rawPath, [...at, 'path']), [...at, 'path'])
   if (puts === undefined && read.unseen === undefined)
     throw new Undecided(`what other steps put into ${path} is told by ${host}`)
-  const keep = allowedIn(path, own, puts ?? [], at)
+  const keep = allowedIn(path, copiedNames, puts ?? [], at)
   const ref = { fact: othersFact.name, host, args: { path, keep } }
-  const seen = answerTo<{ readonly others: readonly string[] }>(ref, facts)
+  const answer = answerTo<{ readonly others: readonly string[] }>(ref, facts)
   const takes = { p50Seconds: 1, p90Seconds: 5 }
-  if (!seen && read.unseen !== undefined) {
+  if (!answer && read.unseen !== undefined) {
     const ask = `By hand on ${host}: remove from ${path} what these steps did not put there.`
     return { goal: [], run: [{ ask, answer: { enum: ['yes'] } }], withinSeconds: 0, takes }
   }
-  if (!seen) throw new Undecided(`what else is in ${path} is told by ${host}`, ref)
-  const { others } = seen
+  if (!answer) throw new Undecided(`what else is in ${path} is told by ${host}`, ref)
+  const { others } = answer
   if (others.length > MOST)
     throw new Mistake(
       'RB0907',
@@ -124,23 +127,22 @@ export function pruneDeed(
 }
 
 /** Returns the paths that a prune step removes. Undefined for other steps. */
-export function touchedByPrune(deed: Deed): Touches | undefined {
-  if (deed.goal[0]?.fact !== othersFact.name) return undefined
-  const words = commandsOf(deed).flatMap(({ argv }) => argv)
+export function touchedByPrune(draft: Deed): Touches | undefined {
+  if (draft.goal[0]?.fact !== othersFact.name) return undefined
+  const words = commandsOf(draft).flatMap(({ argv }) => argv)
   return { paths: words.filter((word): word is string => typeof word === 'string' && word.startsWith('/')) }
 }
 
-/** Folders on the twin. */
 export const answerOthers: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   if (script?.name !== NAME) return undefined
   const [path = ''] = script.words
   const keep = new Set((line.stdin ?? '').split('\n'))
-  const whole = [...keep].filter(name => name.endsWith('/'))
+  const keptTrees = [...keep].filter(name => name.endsWith('/'))
   const others = Object.keys(estate.hosts[host]?.files ?? {})
     .filter(file => file.startsWith(`${path}/`) && file !== `${path}/`)
     .map(file => file.slice(path.length + 1).replace(/\/$/, ''))
-    .filter(name => !keep.has(name) && !whole.some(one => `${name}/`.startsWith(one)))
+    .filter(name => !keep.has(name) && !keptTrees.some(tree => `${name}/`.startsWith(tree)))
   const roots = others.filter(name => !others.some(other => name.startsWith(`${other}/`)))
   return exit(0, [...roots, 'end', ''].join('\n'))
 }

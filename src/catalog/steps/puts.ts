@@ -2,42 +2,42 @@ import type { HostName, Step } from '../../plan/step.ts'
 import { member } from '../os/text.ts'
 import type { MadeSteps } from './make.ts'
 
-/** Something that a step puts on its host, or may. */
+/** A path that a step creates, or may create, on its host. */
 export interface Put {
   readonly path: string
   /** The step's name in the playbook. */
   readonly by: string
-  /** An archive or a repository: what lies below the path stands in no plan. */
+  /** True for an extracted archive or a git checkout, whose files the plan cannot list. */
   readonly isOpen: boolean
 }
 
-/** Facts about what brings files of its own. */
+/** Facts of steps that create a whole tree of files. */
 const open: ReadonlySet<string> = new Set(['step.unpacked', 'step.git'])
 
-/** What these steps put on a host. Undefined: some of it depends on what nobody said yet. */
-export function putsOn(host: HostName, made: readonly MadeSteps[]): readonly Put[] | undefined {
-  const all = made.flatMap(one => one.steps.filter(step => step.host === host).map(step => putsOf(step, one)))
-  return all.includes(undefined) ? undefined : all.flatMap(puts => puts ?? [])
+/** Returns the paths that the steps create on a host, or undefined if a path depends on an unknown fact. */
+export function putsOn(host: HostName, expanded: readonly MadeSteps[]): readonly Put[] | undefined {
+  const pathsByStep = expanded.flatMap(entry => entry.steps.filter(step => step.host === host).map(step => putsOf(step, entry)))
+  return pathsByStep.includes(undefined) ? undefined : pathsByStep.flatMap(paths => paths ?? [])
 }
 
 function putsOf(step: Step, { spec }: MadeSteps): readonly Put[] | undefined {
-  const by = spec.name
+  const stepName = spec.name
   if (step.goal.some(({ fact }) => fact === 'step.decided')) {
     const [action] = spec.actions
     if (action === undefined) return undefined
     if (!('path' in action)) return []
     if (action.path.includes('${{')) return undefined
-    return [{ path: action.path, by, isOpen: action.kind === 'git' || 'extract' in action }]
+    return [{ path: action.path, by: stepName, isOpen: action.kind === 'git' || 'extract' in action }]
   }
-  const wanted = step.goal.flatMap(({ fact, args, is }): readonly Put[] => {
+  const fromGoal = step.goal.flatMap(({ fact, args, is }): readonly Put[] => {
     const path = member(is, 'home') ?? member(args, 'path')
-    return typeof path === 'string' ? [{ path, by, isOpen: open.has(fact) }] : []
+    return typeof path === 'string' ? [{ path, by: stepName, isOpen: open.has(fact) }] : []
   })
-  const named = step.run.flatMap(pathsIn).map((path): Put => ({ path, by, isOpen: false }))
-  return [...wanted, ...named]
+  const fromOps = step.run.flatMap(pathsIn).map((path): Put => ({ path, by: stepName, isOpen: false }))
+  return [...fromGoal, ...fromOps]
 }
 
-/** Every path that an op names: a command may well make it. */
+/** Returns every absolute path that an operation mentions, because a command may create any of them. */
 function pathsIn(op: Step['run'][number]): readonly string[] {
   if ('write' in op) return [op.replaces ?? op.write]
   if (!('exec' in op)) return []

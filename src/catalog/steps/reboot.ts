@@ -17,8 +17,8 @@ import { sysctlFact } from './sysctl.ts'
 import { systemFact } from './system.ts'
 
 /**
- * Debian and Ubuntu leave a file, where the package that does so is installed; else a kernel that was installed since the start says it too. Red
- * Hat's tool ends with 1 when a reboot is needed, and with 0 when not [needs-restarting(1)].
+ * Prints `yes` if the host needs a reboot. Debian and Ubuntu signal this with /run/reboot-required, or by a kernel newer than
+ * the last boot. On Red Hat, `needs-restarting -r` exits with 1 [needs-restarting(1)].
  */
 const WANTED = `if [ -e /run/reboot-required ]; then echo yes; exit; fi
 if command -v needs-restarting >/dev/null; then
@@ -42,12 +42,12 @@ export const wantedFact: Fact<{ readonly wanted: boolean }> = {
   scope: 'host',
   probe: () => ({ argv: ['sh', '-c', WANTED, WANTED_NAME] }),
   parse({ code, stdout }) {
-    const said = stdout.trim()
-    return code === 0 && (said === 'yes' || said === 'no') ? { wanted: said === 'yes' } : undefined
+    const output = stdout.trim()
+    return code === 0 && (output === 'yes' || output === 'no') ? { wanted: output === 'yes' } : undefined
   },
 }
 
-/** States in which systemd is on its way up or down [systemctl(1), is-system-running]. */
+/** States in which systemd is starting up or shutting down [systemctl(1), is-system-running]. */
 const MOVING = ['initializing', 'starting', 'stopping', 'maintenance']
 
 export const upFact: Fact<{ readonly up: boolean; readonly state: string }> = {
@@ -63,12 +63,11 @@ export const upFact: Fact<{ readonly up: boolean; readonly state: string }> = {
   },
 }
 
-/** The note is gone with any reboot. Until then the host counts as one that is still to be started anew. */
+/** Writes a note under /run and reboots. The reboot clears /run, so a remaining note means that the reboot is still pending. */
 const REBOOT = `umask 077
 mkdir -p "${BOOT_PLACE}/$1" && echo "$2" >"${BOOT_PLACE}/$1/itself" && exec systemctl reboot`
 const REBOOT_NAME = 'runbook-step-reboot'
 
-/** A host that is started anew, when the system asks for it or a change is to follow. */
 function rebootDeed({ withinSeconds }: RebootSpec, { host, due }: Site): Deed {
   if (due === undefined) throw new Error('a reboot needs the name of its notes')
   const { step, causes } = due
@@ -83,7 +82,7 @@ function rebootDeed({ withinSeconds }: RebootSpec, { host, due }: Site): Deed {
   ]
   return {
     goal: [...(causes ? [] : [{ fact: wantedFact.name, host, is: { wanted: false } }]), ...settled],
-    // One that is on its way up or down is left to get there, whoever sent it.
+    // If the host is already booting or shutting down, wait for that to finish first.
     requires: [{ ...isUp, withinSeconds }],
     run,
     withinSeconds,
@@ -95,9 +94,8 @@ function rebootDeed({ withinSeconds }: RebootSpec, { host, due }: Site): Deed {
 }
 
 /**
- * A reboot among the members of groups: while it goes on the host is missing in each, and it is over when the host is back in those where it was
- * before.
- * @param isLast it comes after everything: then the products are there, whatever was seen
+ * Marks a rebooting host as down in its quorums, and makes the step wait until the host has rejoined them.
+ * @param isLast the step runs after all products, so wait for every quorum of the host, even one that it has not joined yet
  */
 export function amongOthers(
   step: Step,
@@ -109,42 +107,42 @@ export function amongOthers(
   if (step.kind !== 'step.reboot') return step
   const { host } = step
   const during = duringOf(topology, host, swarmIn(topology)?.managers.includes(host) === true)
-  const back: readonly Check[] = quorums()
+  const rejoinChecks: readonly Check[] = quorums()
     .flatMap(({ voters }) => voters)
     .filter(({ name, up }) => (name === host || up.host === host) && (isLast || holds(up, facts)))
     .map(({ up }) => up)
-  if (during.length + back.length === 0) return step
+  if (during.length + rejoinChecks.length === 0) return step
   return {
     ...step,
     during,
-    run: back.length === 0 ? step.run : [...step.run, { await: back, withinSeconds: 900 }],
+    run: rejoinChecks.length === 0 ? step.run : [...step.run, { await: rejoinChecks, withinSeconds: 900 }],
   }
 }
 
 const BOOT_MS = 60_000
 
-/** The twin's host is away for a minute. What is enabled runs afterwards. */
+/** Simulates a reboot: the host is down for a minute, then its enabled services start. */
 const answerReboot: Model = (line, host, estate, within) => {
   const script = scriptOf(line)
-  const own = estate.hosts[host]
-  if (own === undefined) return undefined
+  const simulatedHost = estate.hosts[host]
+  if (simulatedHost === undefined) return undefined
   if (script?.name === WANTED_NAME)
-    return exit(0, own.files['/run/reboot-required'] === undefined ? 'no\n' : 'yes\n')
+    return exit(0, simulatedHost.files['/run/reboot-required'] === undefined ? 'no\n' : 'yes\n')
   if (script?.name !== REBOOT_NAME) return undefined
   const [step = '', run = ''] = script.words
   noteOnTwin(estate, host, step, 'itself', run)
   const { services } = osOf(estate, host)
   for (const [name, unit] of Object.entries(services))
     if (unit.active) within?.({ ...line, argv: ['systemctl', 'stop', name] })
-  own.up = false
+  simulatedHost.up = false
   return {
     tookMs: BOOT_MS,
     finish(now) {
-      const back = now.hosts[host]
-      if (back === undefined) return exit(1)
-      back.up = true
-      for (const path of Object.keys(back.files))
-        if (/^\/(run|tmp)\//.test(path)) Reflect.deleteProperty(back.files, path)
+      const rebooted = now.hosts[host]
+      if (rebooted === undefined) return exit(1)
+      rebooted.up = true
+      for (const path of Object.keys(rebooted.files))
+        if (/^\/(run|tmp)\//.test(path)) Reflect.deleteProperty(rebooted.files, path)
       const state = pretend(now, host)
       state.boots = (state.boots ?? 0) + 1
       for (const [name, unit] of Object.entries(osOf(now, host).services))

@@ -8,7 +8,7 @@ import { stepTool } from './tools.ts'
 const BYTES_MAX = 4_000_000
 const RENDER_MS_MAX = 2_000
 
-/** Filters whose result depends on the clock, the machine or chance: the same plan must come out every time. */
+/** Filters that depend on the clock or on chance. They are disabled, because plans must be reproducible. */
 const unsteady = [
   'date',
   'date_to_xmlschema',
@@ -19,14 +19,14 @@ const unsteady = [
   'shuffle',
 ]
 
-/** Stands for a secret while a template is rendered. Anything but printing it is an error, not a wrong text. */
+/** Replaces a secret during rendering. Any use other than printing throws, instead of producing wrong text. */
 class Veiled {
   readonly #mark: string
   constructor(index: number) {
     this.#mark = `\0${index}\0`
   }
-  static mark(veiled: Veiled): string {
-    return veiled.#mark
+  static mark(placeholder: Veiled): string {
+    return placeholder.#mark
   }
   toString(): never {
     throw new Error('a secret can only be printed: it is not known when the plan is made')
@@ -40,7 +40,7 @@ class Veiled {
   get length(): never {
     return this.toString()
   }
-  // These five make it comparable in the eyes of the template language.
+  // Liquid uses these five methods for comparisons.
   equals(): never {
     return this.toString()
   }
@@ -58,25 +58,24 @@ class Veiled {
   }
 }
 
-/** A map where a text is wanted: it would read '[object Object]'. */
+/** Thrown when a template prints a map, which would render as '[object Object]'. */
 class NoText extends Error {}
 
-/** What a value is in the text. @throws NoText */
 function printed(value: unknown): string {
   if (value instanceof Veiled) return Veiled.mark(value)
   if (hasMap(value)) throw new NoText('gives a map, and no text')
   return value as string
 }
 
-/** Whether it is a map or a list with one. Objects of the template language's own know how to be printed. */
+/** True for a plain object, or a list that contains one. Liquid's own objects are printable and do not count. */
 function hasMap(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false
   return Array.isArray(value) ? value.some(hasMap) : Object.getPrototypeOf(value) === Object.prototype
 }
 
 /**
- * Lets a value be missing whose first filter is `default`. The engine's own option for that, `lenientIf`, lets any value be missing in
- * conditions, too.
+ * Allows an undefined variable if its first filter is `default`. Liquid's `lenientIf` option would also allow undefined
+ * variables in conditions.
  */
 function heedDefaults(templates: readonly Template[]): void {
   const { toValueSync, Value } = stepTool('liquid')
@@ -90,16 +89,16 @@ function heedDefaults(templates: readonly Template[]): void {
 
 let engine: Liquid | undefined
 
-/** Strict, bounded, without files: a template reads what it is given and nothing else. */
+/** Returns the shared Liquid engine, which is strict, has time and memory limits, and cannot read files. */
 function liquid(): Liquid {
   if (engine !== undefined) return engine
   const { Liquid } = stepTool('liquid')
-  const made = new Liquid({
+  const created = new Liquid({
     strictVariables: true,
     strictFilters: true,
     ownPropertyOnly: true,
     templates: {},
-    // Else it asks for that of this machine, which takes longer than all templates of a playbook.
+    // Without a locale, Liquid looks up the system's, which takes longer than rendering all templates.
     locale: 'en-US',
     memoryLimit: BYTES_MAX,
     parseLimit: BYTES_MAX,
@@ -107,22 +106,22 @@ function liquid(): Liquid {
     outputEscape: printed,
   })
   for (const name of unsteady) {
-    made.registerFilter(name, () => {
+    created.registerFilter(name, () => {
       throw new Error(
         `'${name}' depends on the clock or on chance, and a plan must come out the same every time`,
       )
     })
   }
-  engine = made
-  return made
+  engine = created
+  return created
 }
 
-/** What a template is given besides its own variables. */
+/** Variables that every template has. */
 const given = ['host', 'machine', 'vars', 'hosts', 'roles'] as const
 
 /**
- * A template filled in for one host. Secrets among the variables stay references.
- * @throws Mistake with the template's line, or Undecided when it asks what the machine is and that is not known
+ * Renders a template for one host. Secrets remain references.
+ * @throws StepError with the template's line, or UndecidedError if the template uses `machine` before it is known
  */
 export function render(
   template: string,
@@ -130,30 +129,30 @@ export function render(
   variables: Named,
   scope: Scope,
   path: Mistake['path'],
-  /** In place of what the machine is: can be printed like a secret, and nothing else. */
+  /** Placeholders for `machine` when the host is unknown. Templates can only print them. */
   unseen?: { readonly [name: string]: SecretMark },
 ): Value {
   if (template.includes('\0'))
     throw new Mistake('RB0908', path, `template '${file}' is no text: it holds a NUL`)
-  const taken = given.find(name => Object.hasOwn(variables, name))
-  if (taken !== undefined)
+  const reservedName = given.find(name => Object.hasOwn(variables, name))
+  if (reservedName !== undefined)
     throw new Mistake(
       'RB0908',
       path,
-      `a variable cannot be called '${taken}', which every template has anyhow`,
+      `a variable cannot be called '${reservedName}', which every template has anyhow`,
     )
   const secrets: SecretMark[] = []
-  const veilOne = (value: Data): unknown => {
+  const hideSecrets = (value: Data): unknown => {
     if (value instanceof SecretMark) return new Veiled(secrets.push(value) - 1)
     if (typeof value !== 'object' || value === null || !hasSecret(value)) return value
-    return isList(value) ? value.map(veilOne) : veil(value as Named)
+    return isList(value) ? value.map(hideSecrets) : hideSecretsInMap(value as Named)
   }
-  const veil = (some: Named): { readonly [name: string]: unknown } =>
-    Object.fromEntries(Object.entries(some).map(([name, value]) => [name, veilOne(value)]))
-  const own = veil(variables)
-  const vars = veilOne(scope.vars)
-  const facts = scope.facts && veil(askedIn(template, scope.facts))
-  const machine = scope.machine ?? (unseen && veil(unseen))
+  const hideSecretsInMap = (values: Named): { readonly [name: string]: unknown } =>
+    Object.fromEntries(Object.entries(values).map(([name, value]) => [name, hideSecrets(value)]))
+  const own = hideSecretsInMap(variables)
+  const vars = hideSecrets(scope.vars)
+  const facts = scope.facts && hideSecretsInMap(askedIn(template, scope.facts))
+  const machine = scope.machine ?? (unseen && hideSecretsInMap(unseen))
   if (secrets.length > 0 && /\{%-?\s*capture\b/.test(template)) {
     const help = 'print the secret where it belongs'
     throw new Mistake('RB0908', path, `template '${file}' captures text, which could take in a secret`, help)
@@ -198,14 +197,14 @@ export function render(
 
 function hasSecret(value: Data): boolean {
   if (typeof value !== 'object' || value === null) return false
-  return value instanceof SecretMark || Object.values(value).some(one => hasSecret(one as Data))
+  return value instanceof SecretMark || Object.values(value).some(child => hasSecret(child as Data))
 }
 
-/** Facts without those that are known only later and not asked: with one of them a text is known only later too. */
+/** Drops late facts that the template does not mention, because any late fact defers the whole text to run time. */
 function askedIn(template: string, facts: Named): Named {
-  const isAsked = ([name, value]: readonly [string, Data]): boolean =>
+  const isNeeded = ([name, value]: readonly [string, Data]): boolean =>
     !(value instanceof SecretMark && isLater(value.value)) || template.includes(name)
-  return Object.fromEntries(Object.entries(facts).filter(isAsked))
+  return Object.fromEntries(Object.entries(facts).filter(isNeeded))
 }
 
 function asksForMachine(template: string): boolean {
@@ -214,7 +213,7 @@ function asksForMachine(template: string): boolean {
 
 function unveiled(text: string, secrets: readonly SecretMark[]): Value {
   if (secrets.length === 0) return text
-  // Every second part is an index into the secrets.
+  // The odd-numbered parts are indexes into `secrets`.
   const values = text.split('\0').map((part, i): Value => {
     if (i % 2 === 0) return part
     const secret = /^\d+$/.test(part) ? secrets[Number(part)] : undefined

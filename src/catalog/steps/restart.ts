@@ -6,8 +6,8 @@ import type { Due } from './onChange.ts'
 import { afterwards, settle } from './owed.ts'
 
 /**
- * A unit that runs and owes nothing was only to be enabled. What systemd has read of a unit may be older than its file; then systemd says so
- * [org.freedesktop.systemd1(5), NeedDaemonReload].
+ * Restarts or reloads a unit, unless it is running and has no pending note. Runs daemon-reload first if the unit file has
+ * changed [org.freedesktop.systemd1(5), NeedDaemonReload].
  */
 const RESTART = `${OWED_PLACE}
 [ -d "$runbook_owed/$4" ] || [ "$3" = elsewhere ] || ! systemctl is-active --quiet "$2" || exit 0
@@ -16,10 +16,10 @@ systemctl "$1" "$2" && rm -rf -- "$runbook_owed/$4"`
 const RESTART_NAME = 'runbook-step-restart'
 
 const verbs = { restarted: 'restart', reloaded: 'reload-or-restart' } as const
-/** Of a way back: what does not run is left so. */
+/** systemctl verbs for a rollback, which leave a stopped unit stopped. */
 const undoing = { restarted: 'try-restart', reloaded: 'reload-or-try-restart' } as const
 
-/** A unit that is restarted or reloaded when something it depends on has changed, and runs in any case. */
+/** Builds a step that keeps a unit running, and restarts or reloads it after a step under `onChange` has changed something. */
 export function restartDeed(
   name: string,
   state: keyof typeof verbs,
@@ -27,8 +27,8 @@ export function restartDeed(
   running: Pick<Deed, 'goal' | 'run' | 'withinSeconds'>,
 ): Deed {
   const { step, on } = due
-  const elsewhere = on.filter(one => one !== host)
-  const settled = on.map(one => nothingOwed(one, step))
+  const elsewhere = on.filter(noteHost => noteHost !== host)
+  const settled = on.map(noteHost => nothingOwed(noteHost, step))
   const restart = (verb: string): readonly Op[] => [
     {
       exec: {
@@ -45,7 +45,7 @@ export function restartDeed(
       },
       timeoutSeconds: 180,
     },
-    ...elsewhere.map(one => forget(one, step)),
+    ...elsewhere.map(noteHost => forget(noteHost, step)),
   ]
   const undo: Change = { goal: settled, run: restart(undoing[state]), withinSeconds: 10 }
   return {

@@ -14,15 +14,15 @@ import { find } from './pages.ts'
 export function assessRisk(
   declared: StepSpec['risk'],
   action: ActionSpec,
-  deed: Deed,
+  draft: Deed,
 ): Pick<Step, 'risk' | 'inferredRisk'> {
   const isDestructive =
     action.kind === 'command'
       ? declared === undefined && action.undo === undefined && isDestructiveCommand(action)
-      : declared !== 'irreversible' && deletesData(action) && deed.run.length > 0
+      : declared !== 'irreversible' && deletesData(action) && draft.run.length > 0
   return isDestructive
     ? { risk: 'irreversible', inferredRisk: true }
-    : { risk: declared ?? deed.risk ?? 'none' }
+    : { risk: declared ?? draft.risk ?? 'none' }
 }
 
 /** Reports a `risk:` that is lower than the risk of what the step deletes. */
@@ -33,7 +33,7 @@ export function findUnderstatedRisk({ spec, path }: Entry): readonly Finding[] {
   return [find('RB0960', [...path, 'risk'], message, "delete 'risk'")]
 }
 
-/** Folders whose content can be made again. */
+/** Folders whose content can be recreated. */
 const SCRATCH_FOLDERS = ['/tmp', '/var/tmp', '/run', '/var/cache', '/var/lib/apt/lists', '/dev/shm']
 
 const DESTRUCTIVE_COMMANDS = [

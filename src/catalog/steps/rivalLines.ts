@@ -5,9 +5,9 @@ import type { MadeSteps } from './make.ts'
 import { find } from './pages.ts'
 import { linePattern } from './pattern.ts'
 
-/** Steps that take each other's lines out of a file in every apply, and those that edit a file which another one writes whole. */
-export function rivalLines(made: readonly MadeSteps[]): readonly Finding[] {
-  const edits = made.flatMap(one =>
+/** Reports `line` steps that remove each other's lines, or that edit a file which another step overwrites. */
+export function rivalLines(expanded: readonly MadeSteps[]): readonly Finding[] {
+  const edits = expanded.flatMap(one =>
     one.steps.flatMap(({ host, goal }) =>
       goal.flatMap(check =>
         check.fact === 'step.line' ? [{ one, check, place: `${host} ${textArg(check.args, 'path')}` }] : [],
@@ -15,28 +15,28 @@ export function rivalLines(made: readonly MadeSteps[]): readonly Finding[] {
     ),
   )
   if (edits.length === 0) return []
-  const whole = new Map<string, MadeSteps>()
-  for (const one of made)
+  const writers = new Map<string, MadeSteps>()
+  for (const one of expanded)
     for (const { host, run } of one.steps)
-      for (const op of run) if ('write' in op) whole.set(`${host} ${op.replaces ?? op.write}`, one)
+      for (const op of run) if ('write' in op) writers.set(`${host} ${op.replaces ?? op.write}`, one)
   const byPlace = new Map<string, (typeof edits)[number][]>()
   for (const edit of edits) byPlace.set(edit.place, [...(byPlace.get(edit.place) ?? []), edit])
   const found = new Map<MadeSteps, Finding>()
-  const tell = (one: MadeSteps, message: string, help: string): void => {
+  const report = (one: MadeSteps, message: string, help: string): void => {
     if (!found.has(one)) found.set(one, find('RB0916', one.path, message, help))
   }
   for (const { one, check, place } of edits) {
     const path = textArg(check.args, 'path')
-    const writer = whole.get(place)
+    const writer = writers.get(place)
     if (writer !== undefined)
-      tell(
+      report(
         one,
         `it edits ${path}, which '${writer.spec.name}' writes whole: each apply would change the file twice`,
         'have the line in that text',
       )
     const other = byPlace.get(place)?.find(edit => edit.one !== one && takesOut(edit.check, check))
     if (other !== undefined)
-      tell(
+      report(
         one,
         `'${other.one.spec.name}' takes its line out of ${path} again: each apply would change the file twice`,
         "let 'match' of each find its own line alone",
@@ -45,13 +45,13 @@ export function rivalLines(made: readonly MadeSteps[]): readonly Finding[] {
   return [...found.values()]
 }
 
-/** Whether the first step removes the line that the second one wants. */
+/** True if the first edit removes the line that the second edit adds. */
 function takesOut({ args: edit }: Check, { args: wanted }: Check): boolean {
   const text = textArg(wanted, 'text')
-  const isOther = (name: string): boolean => shown(member(edit, name)) !== shown(member(wanted, name))
+  const differs = (name: string): boolean => shown(member(edit, name)) !== shown(member(wanted, name))
   if (member(wanted, 'state') === 'absent' || text.includes('\n')) return false
-  if (member(edit, 'section') !== undefined && isOther('section')) return false
+  if (member(edit, 'section') !== undefined && differs('section')) return false
   const pattern = member(edit, 'match')
   const isFound = typeof pattern === 'string' && linePattern(pattern, [])(text)
-  return isOther('text') ? isFound : member(edit, 'state') === 'absent'
+  return differs('text') ? isFound : member(edit, 'state') === 'absent'
 }

@@ -25,7 +25,7 @@ import { at, piecesOf } from './words.ts'
 
 type Path = Mistake['path']
 
-/** Where a secret may stand: nobody but root sees it there. */
+/** Keys whose values only root can read on the host, and which may therefore contain secrets. */
 const mayHoldSecrets: readonly RegExp[] = [
   /^command\.(env\.|stdin$)/,
   /^file\.content$/,
@@ -33,52 +33,52 @@ const mayHoldSecrets: readonly RegExp[] = [
   /^user\.password$/,
 ]
 
-/** What is wrong with the own steps as written, before any host is asked. Nothing before the interpreters are loaded. */
+/** Validates the playbook's steps without contacting a host. Returns nothing until the interpreters are loaded. */
 export function rules(topology: Topology): readonly Finding[] {
   const steps = topology.steps ?? []
   if (steps.length === 0 || !hasStepTools()) return []
   const entries = entriesOf(steps)
-  const unread = [...misnamed(topology), ...bareReferences(entries, topology)]
-  if (unread.length > 0) return unread
-  const asked = factMistakes(topology)
-  if (asked.length > 0) return asked.map(one => find(one.code, one.path, one.message, one.help))
+  const nameErrors = [...misnamed(topology), ...bareReferences(entries, topology)]
+  if (nameErrors.length > 0) return nameErrors
+  const factErrors = factMistakes(topology)
+  if (factErrors.length > 0) return factErrors.map(error => find(error.code, error.path, error.message, error.help))
   const language = languageFor(topology)
   const groups = groupsOf(steps)
-  const typed = [...groups, ...entries].flatMap(entry => typeFindings(entry, language))
-  const told = new Set(typed.map(({ path }) => keyOf(path)))
-  // The same mistake at the same place, found again by trying, says no more.
-  const bare = makeSteps(topology, new Map())
-  const tried = bare.findings.filter(({ path }) => !told.has(keyOf(path)))
+  const typeErrors = [...groups, ...entries].flatMap(entry => typeFindings(entry, language))
+  const reported = new Set(typeErrors.map(({ path }) => keyOf(path)))
+  // Expanding the steps finds the type errors again, so drop the duplicates.
+  const expansion = makeSteps(topology, new Map())
+  const expansionErrors = expansion.findings.filter(({ path }) => !reported.has(keyOf(path)))
   return [
     ...entries.flatMap(({ spec, path }) => shapeFindings(spec, path)),
     ...groups.flatMap(({ spec, path }) => groupFindings(spec, path)),
     ...groups.flatMap(group => drainFindings(group, topology)),
-    ...nameFindings(bare.made),
+    ...nameFindings(expansion.made),
     ...entries.flatMap(entry => changeFindings(entry, entries)),
     ...entries.flatMap(findUnderstatedRisk),
-    ...typed,
-    ...tried,
-    ...brokenValues(topology).filter(one => !bare.findings.some(other => placeOf(other) === placeOf(one))),
-    ...rivals(bare),
+    ...typeErrors,
+    ...expansionErrors,
+    ...brokenValues(topology).filter(finding => !expansion.findings.some(other => placeOf(other) === placeOf(finding))),
+    ...rivals(expansion),
   ]
 }
 
-/** Steps that undo each other in every apply. Those whose condition needs the machine may well mean different ones. */
-function rivals({ made, undecided }: Making): readonly Finding[] {
-  const open = new Set(undecided.map(({ path }) => keyOf(path)))
-  const sure = made.filter(
-    one => !open.has(keyOf(one.path)) && one.steps.every(({ onlyFor, given }) => !onlyFor && !given),
+/** Reports steps that undo each other on every apply. Conditional steps are skipped, because they may apply to different hosts. */
+function rivals({ made: expanded, undecided }: Making): readonly Finding[] {
+  const undecidedPaths = new Set(undecided.map(({ path }) => keyOf(path)))
+  const unconditional = expanded.filter(
+    entry => !undecidedPaths.has(keyOf(entry.path)) && entry.steps.every(({ onlyFor, given }) => !onlyFor && !given),
   )
-  const all = [...rivalTexts(sure), ...rivalLines(sure), ...rivalPaths(sure)]
-  // Two texts often have two modes: one message will do.
-  const told = new Set<string>()
-  return all.filter(one => !told.has(placeOf(one)) && told.add(placeOf(one)))
+  const conflicts = [...rivalTexts(unconditional), ...rivalLines(unconditional), ...rivalPaths(unconditional)]
+  // Steps that disagree on a file's content often disagree on its mode too. Report each step once.
+  const reported = new Set<string>()
+  return conflicts.filter(finding => !reported.has(placeOf(finding)) && reported.add(placeOf(finding)))
 }
 
-function rivalTexts(made: readonly MadeSteps[]): readonly Finding[] {
+function rivalTexts(expanded: readonly MadeSteps[]): readonly Finding[] {
   const first = new Map<string, { readonly one: MadeSteps; readonly text: string }>()
   const found = new Map<MadeSteps, Finding>()
-  for (const one of made)
+  for (const one of expanded)
     for (const { host, run } of one.steps)
       for (const op of run) {
         if (!('write' in op)) continue
@@ -98,7 +98,7 @@ function keyOf(path: Path): string {
   return JSON.stringify(path)
 }
 
-/** What looks like an expression where none is read: it would reach the hosts as it stands. */
+/** Reports `{{ name }}` without the `$`, which would reach the host unevaluated. */
 function bareReferences(entries: readonly Entry[], topology: Topology): readonly Finding[] {
   return entries.flatMap(entry => {
     const meaning = meaningAt(entry, topology)
@@ -111,20 +111,20 @@ function bareReferences(entries: readonly Entry[], topology: Topology): readonly
         const message = `'${words}' is no expression and would stay as it is`
         const help = `write \${{ ${meant} }}, or \${{ "${words}" }} where another program reads it`
         const found = find('RB0907', [...entry.path, ...here], message, help)
-        // Other programs have names of their own that read the same.
+        // Only a warning unless it is `vars.NAME`, because other programs use the same syntax.
         return [/^\{\{ *vars\.\w+ *\}\}$/.test(words) ? found : { ...found, severity: 'warning' }]
       })
   })
 }
 
 function misnamed({ vars = {}, hostVars = {}, facts = {} }: Topology): readonly Finding[] {
-  const all: readonly (readonly [Path, object])[] = [
+  const sections: readonly (readonly [Path, object])[] = [
     [['facts'], facts],
     [['vars'], vars],
-    ...Object.entries(hostVars).map(([host, own]) => [['hosts', host, 'vars'], own] as const),
+    ...Object.entries(hostVars).map(([host, values]) => [['hosts', host, 'vars'], values] as const),
   ]
-  return all.flatMap(([path, own]) =>
-    Object.keys(own)
+  return sections.flatMap(([path, values]) =>
+    Object.keys(values)
       .filter(name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
       .map(name =>
         find(
@@ -137,7 +137,7 @@ function misnamed({ vars = {}, hostVars = {}, facts = {} }: Topology): readonly 
   )
 }
 
-/** Values that no host can have; one that only some hosts cannot have is told where a step uses it. */
+/** Reports variables that are invalid on every host. Host-specific failures are reported where a step uses the variable. */
 function brokenValues(topology: Topology): readonly Finding[] {
   if (!varsOf(topology).some(hasExpression)) return []
   const scopes = new HostScopes(topology, new Map(), host => answersOn(topology, host, new Map()))
@@ -150,18 +150,18 @@ function brokenValues(topology: Topology): readonly Finding[] {
   return [...found.values()]
 }
 
-/** What cannot be decided because a host did not say what it is. */
+/** Returns the findings that depend on the hosts' answers, including steps that are undecided because a host did not answer. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   if ((topology.steps ?? []).length === 0) return []
-  const { made, findings: wrong, undecided } = makeSteps(topology, facts)
-  const fixed = made.flatMap(({ path, steps }) =>
+  const { made: expanded, findings: errors, undecided } = makeSteps(topology, facts)
+  const hostFindings = expanded.flatMap(({ path, steps }) =>
     steps.flatMap(({ goal, host }) =>
       goal.flatMap(check => [...neverEnabled(check, path, host, facts), ...findUnpinnedBranch(check, path)]),
     ),
   )
-  const known = new Set(makeSteps(topology, new Map()).findings.map(placeOf))
+  const staticErrors = new Set(makeSteps(topology, new Map()).findings.map(placeOf))
   const chosen = topology.only?.hosts ?? Object.keys(topology.hosts)
-  const unseen = undecided
+  const unanswered = undecided
     .filter(({ host }) => chosen.includes(host))
     .map(({ path, host, asked, why }) => {
       const help = chosen.includes(asked)
@@ -169,7 +169,7 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
         : `--only leaves ${asked} out, which has to answer: name it too`
       return { ...find('RB0909', path, `${why}, and it did not say`, help), host }
     })
-  return [...wrong.filter(one => !known.has(placeOf(one))), ...unseen, ...fixed]
+  return [...errors.filter(finding => !staticErrors.has(placeOf(finding))), ...unanswered, ...hostFindings]
 }
 
 function neverEnabled(check: Check, path: Path, host: string, facts: Facts): readonly Finding[] {
@@ -177,7 +177,7 @@ function neverEnabled(check: Check, path: Path, host: string, facts: Facts): rea
   const unit = textArg(check.args, 'name')
   const state = answerTo(ask(service, host, { name: unit }), facts)?.fixed
   if (state === undefined) return []
-  // `systemctl disable` leaves a static unit as it is, and takes an init script out of the boot.
+  // `systemctl disable` does nothing to a static unit, but removes an init script from the boot sequence.
   const [why, help] =
     state === 'generated'
       ? ['it has no unit file of its own', "write one for it; 'enabled: false' would take it out of the boot"]
@@ -186,45 +186,45 @@ function neverEnabled(check: Check, path: Path, host: string, facts: Facts): rea
   return [{ ...find('RB0915', [...path, 'service'], message, help), host }]
 }
 
-/** Names that lead to no id, or to one that another step has. */
-function nameFindings(made: readonly MadeSteps[]): readonly Finding[] {
-  const firsts = new Map<string, MadeSteps>()
-  const told = new Set<StepSpec>()
-  return made.flatMap(one => {
-    const { name, slug, path } = one
+/** Reports step names that give an empty id or the id of another step. */
+function nameFindings(expanded: readonly MadeSteps[]): readonly Finding[] {
+  const bySlug = new Map<string, MadeSteps>()
+  const reported = new Set<StepSpec>()
+  return expanded.flatMap(entry => {
+    const { name, slug, path } = entry
     const here = [...path, 'name']
     if (slug === '') {
       const message = `'${name}' has no letter and no digit, of which the step's id is made`
       return [find('RB0902', here, message, 'add a word')]
     }
-    const twin = firsts.get(slug)
-    if (twin === undefined) {
-      firsts.set(slug, one)
+    const earlier = bySlug.get(slug)
+    if (earlier === undefined) {
+      bySlug.set(slug, entry)
       return []
     }
-    const at = one.groups.findIndex((group, i) => group.uses !== undefined && group !== twin.groups[i])
-    const user = one.groups[at]
-    if (user !== undefined) {
-      // The steps of its file are as they should be, and all of them have a twin.
-      if (told.has(user)) return []
-      told.add(user)
-      const message = `a 'uses' before it is called '${user.name}' already, and so would its steps be`
+    const at = entry.groups.findIndex((group, i) => group.uses !== undefined && group !== earlier.groups[i])
+    const usesGroup = entry.groups[at]
+    if (usesGroup !== undefined) {
+      // Every step of a file that is used twice collides. Report the `uses` once instead.
+      if (reported.has(usesGroup)) return []
+      reported.add(usesGroup)
+      const message = `a 'uses' before it is called '${usesGroup.name}' already, and so would its steps be`
       const help = "give this one a 'name' of its own"
       return [find('RB0902', [...path.slice(0, 2 * (at + 1)), 'name'], message, help)]
     }
     const message =
-      twin.name === name
-        ? `a step before it is called '${twin.name}' already`
-        : `'${twin.name}' before it comes to the same id: only letters and digits count`
+      earlier.name === name
+        ? `a step before it is called '${earlier.name}' already`
+        : `'${earlier.name}' before it comes to the same id: only letters and digits count`
     return [find('RB0902', here, message, 'give it a name of its own')]
   })
 }
 
-/** What only steps have. */
+/** Reports keys on a group that are only valid on a single step. */
 function groupFindings(spec: StepSpec, path: Path): readonly Finding[] {
   const { name, actions, whole = [] } = spec
-  const own = (['risk', 'onChange', 'retries'] as const).find(one => spec[one] !== undefined)
-  const key = [...actions, ...whole][0]?.kind ?? own
+  const stepOnlyKey = (['risk', 'onChange', 'retries'] as const).find(name => spec[name] !== undefined)
+  const key = [...actions, ...whole][0]?.kind ?? stepOnlyKey
   if (key === undefined) return []
   return [
     find(
@@ -299,12 +299,12 @@ function shapeFindings(spec: StepSpec, path: Path): readonly Finding[] {
 
 function typeFindings({ spec, path, groups }: Entry, plain: Language): readonly Finding[] {
   const isLooped = [...sameFile(groups), spec].some(({ forEach }) => forEach !== undefined)
-  const own = groups.some(({ uses }) => uses !== undefined) ? looseLanguage() : plain
-  const language = isLooped ? own.looped : own
+  const base = groups.some(({ uses }) => uses !== undefined) ? looseLanguage() : plain
+  const language = isLooped ? base.looped : base
   const found: Finding[] = []
-  const check = (here: Path, act: () => void): void => {
+  const check = (here: Path, validate: () => void): void => {
     try {
-      at(here, act)
+      at(here, validate)
     } catch (error) {
       if (!(error instanceof Mistake)) throw error
       found.push(find(error.code, error.path, error.message, error.help))
@@ -331,7 +331,6 @@ function typeFindings({ spec, path, groups }: Entry, plain: Language): readonly 
       const full = [...path, ...here]
       check(full, () => {
         for (const piece of piecesOf(words, full)) {
-          // What `validate` tests is known only to its own step.
           if (typeof piece === 'string' || (here[1] === 'validate' && piece.expression === 'file')) continue
           const type = language.typeOf(piece.expression)
           if (type.includes('Secret') && !mayHoldSecrets.some(place => place.test(here.join('.'))))
@@ -348,12 +347,12 @@ function typeFindings({ spec, path, groups }: Entry, plain: Language): readonly 
   return found
 }
 
-/** Every text of an action with its path. A template's own text is no text of the playbook. */
+/** Returns every string of an action with its key path, except the text of a template file. */
 function textsOf(value: unknown, path: Path): readonly (readonly [string, Path])[] {
   if (typeof value === 'string') return [[value, path]]
   if (typeof value !== 'object' || value === null) return []
-  if (Array.isArray(value)) return value.flatMap((one, i) => textsOf(one, [...path, i]))
-  return Object.entries(value).flatMap(([key, one]) =>
-    path[0] === 'template' && path.length === 1 && key === 'text' ? [] : textsOf(one, [...path, key]),
+  if (Array.isArray(value)) return value.flatMap((child, i) => textsOf(child, [...path, i]))
+  return Object.entries(value).flatMap(([key, child]) =>
+    path[0] === 'template' && path.length === 1 && key === 'text' ? [] : textsOf(child, [...path, key]),
   )
 }

@@ -5,35 +5,35 @@ import { askMachine } from '../os/facts.ts'
 import type { Data, Named } from './data.ts'
 import type { Later } from './later.ts'
 
-/** What expressions and templates can see. Templates get it as it is; expressions get whole numbers as CEL's int. */
+/** The variables that expressions and templates can use on one host. */
 export interface Scope {
   readonly host: HostView
-  /** Undefined: not known. */
+  /** Undefined until the host has answered. */
   readonly machine: { readonly [name: string]: Json } | undefined
   readonly vars: Named
-  /** Values that this host cannot have, with the reason: told where one is used. */
+  /** Variables that failed to evaluate on this host. The error is reported when a step uses the variable. */
   readonly failed?: ReadonlyMap<string, Error>
-  /** What the playbook's own questions gave. Absent: none can be read here. */
+  /** The values of the playbook's `facts:`. Absent where facts cannot be used. */
   readonly facts?: Named
-  /** Those without a value here, with the reason: told where one is used. */
+  /** Facts without a value on this host. The error is reported when a step uses the fact. */
   readonly failedFacts?: ReadonlyMap<string, Error>
   readonly hosts: readonly HostView[]
   readonly roles: { readonly [role: string]: readonly HostName[] }
-  /** The entry of `forEach` that the step is for. */
+  /** The current `forEach` item. */
   readonly item?: Data
-  /** The `forEach` whose entries cannot be known before the host has said what it is. */
+  /** The source of a `forEach` whose items are unknown until the host has answered. */
   readonly itemsOf?: string
-  /** Of a step in a file of its own: where its values stand. */
+  /** Inside a `uses` file: returns the playbook path at which a variable is defined. */
   readonly pathOf?: (name: string) => Finding['path']
-  /** Conditions around that file which the machine decides. */
+  /** Conditions around the `uses` file that are undecided until the host has answered. */
   readonly open?: readonly string[]
-  /** Conditions around that file which can be told only after a step. */
+  /** Conditions around the `uses` file that are evaluated at run time. */
   readonly later?: readonly Later[]
-  /** Where that entry stands in the playbook. */
+  /** The playbook path of the current `forEach` item. */
   readonly itemAt?: Finding['path']
 }
 
-/** A host as the playbook has it. Nothing secret and nothing of how we log in. */
+/** A host as expressions see it, without credentials. */
 export interface HostView {
   readonly name: HostName
   readonly address: string
@@ -41,11 +41,11 @@ export interface HostView {
   readonly user: string
   readonly roles: readonly string[]
   readonly site?: string
-  /** Its values. Not listed when a template prints all of a host. */
+  /** The host's variables. Omitted when a template prints the whole host. */
   readonly vars?: Named
 }
 
-/** CEL types of what stands in a scope. `vars` are typed by their values. */
+/** The CEL types of the members of `host`. */
 export const hostTypes = {
   name: 'string',
   address: 'string',
@@ -55,7 +55,7 @@ export const hostTypes = {
   site: 'string',
 } as const
 
-/** What `os.machine` answers. */
+/** The CEL types of the members of `machine`, which come from the `os.machine` fact. */
 export const machineTypes = {
   hostname: 'string',
   distribution: 'string',
@@ -66,7 +66,6 @@ export const machineTypes = {
   root: 'bool',
 } as const
 
-/** Undefined: not known. */
 export function machineOf(host: HostName, facts: Facts): Scope['machine'] {
   return answerTo(askMachine(host), facts) ?? undefined
 }

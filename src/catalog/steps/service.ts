@@ -6,7 +6,7 @@ import { type Action, type Deed, scriptOf, type Site } from './action.ts'
 import { Mistake } from './mistake.ts'
 import { restartDeed } from './restart.ts'
 
-/** What systemctl says, and ends well, where a unit has no section that tells when it starts. */
+/** Matches the warning that `systemctl enable` prints, with exit code 0, for a unit without an [Install] section. */
 const NOT_TO_BE_ENABLED = String.raw`have no (installation config|\[Install\])`
 
 /**
@@ -25,9 +25,8 @@ const SET_BOOT_NAME = 'runbook-step-service-boot'
 /** Folders that installers and administrators change, and running services do not. */
 const CONFIGURATION_FOLDERS = ['/etc', '/usr', '/boot', '/opt', '/root', '/home']
 
-/** A systemd unit that runs or does not, and starts with the machine or does not. @throws Mistake */
-function serviceDeed(spec: ServiceSpec, site: Site, at: Mistake['path']): Deed {
-  const { host, read, due } = site
+function serviceDeed(spec: ServiceSpec, context: Site, at: Mistake['path']): Deed {
+  const { host, read, due } = context
   const name = read.text(spec.name, [...at, 'name'])
   if (!/^[A-Za-z0-9][A-Za-z0-9@:._\\-]*$/.test(name))
     throw new Mistake(
@@ -36,8 +35,8 @@ function serviceDeed(spec: ServiceSpec, site: Site, at: Mistake['path']): Deed {
       `'${name}' is no name of a unit`,
       "as systemctl lists it, as in 'chrony'",
     )
-  const runs = spec.state !== 'stopped'
-  const goal = [{ fact: 'os.service', host, args: { name }, is: { active: runs, enabled: spec.enabled } }]
+  const shouldRun = spec.state !== 'stopped'
+  const goal = [{ fact: 'os.service', host, args: { name }, is: { active: shouldRun, enabled: spec.enabled } }]
   const atBoot: Op = {
     exec: { argv: ['sh', '-c', SET_BOOT, SET_BOOT_NAME, spec.enabled ? 'enable' : 'disable', name] },
     timeoutSeconds: 180,
@@ -55,14 +54,14 @@ function serviceDeed(spec: ServiceSpec, site: Site, at: Mistake['path']): Deed {
   }
   return {
     goal,
-    run: [atBoot, { exec: { argv: ['systemctl', runs ? 'start' : 'stop', name] }, timeoutSeconds: 180 }],
+    run: [atBoot, { exec: { argv: ['systemctl', shouldRun ? 'start' : 'stop', name] }, timeoutSeconds: 180 }],
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 15 },
-    ...(!runs && { risk: 'interrupts' }),
+    ...(!shouldRun && { risk: 'interrupts' }),
   }
 }
 
-/** Simulated hosts have no aliases. */
+/** Passes the call straight to systemctl, because simulated hosts have no unit aliases. */
 const answerSetBoot: Model = (line, _host, _estate, within) => {
   const script = scriptOf(line)
   if (script?.name !== SET_BOOT_NAME) return undefined

@@ -4,22 +4,22 @@ const LONGEST = 60
 const MARK = 12
 
 /**
- * What stands in the ids of steps, and in paths on hosts, for each of their names: the Latin letters and digits. Where these tell two names
- * not apart, or there are none, a mark made of all letters tells them. '' for a name without letters and digits.
+ * Returns the slug of each name, for step ids and paths on hosts. A slug keeps the ASCII letters and digits, and gets a hash if
+ * those are missing or ambiguous. A name without any letter or digit gets ''.
  */
-export function slugsOf(all: readonly string[]): ReadonlyMap<string, string> {
-  const names = [...new Set(all)]
-  const times = new Map<string, number>()
-  for (const name of names) times.set(latin(name), (times.get(latin(name)) ?? 0) + 1)
-  return new Map(names.map(name => [name, slugOf(name, (times.get(latin(name)) ?? 0) > 1)]))
+export function slugsOf(allNames: readonly string[]): ReadonlyMap<string, string> {
+  const names = [...new Set(allNames)]
+  const counts = new Map<string, number>()
+  for (const name of names) counts.set(latin(name), (counts.get(latin(name)) ?? 0) + 1)
+  return new Map(names.map(name => [name, slugOf(name, (counts.get(latin(name)) ?? 0) > 1)]))
 }
 
 function slugOf(name: string, isShared: boolean): string {
-  const [short, whole] = [latin(name), folded(name)]
-  // Names that need no mark keep the id that they have always had.
-  if (short === whole || (short !== '' && !isShared) || !/[\p{L}\p{N}]/u.test(whole)) return short
-  const mark = createHash('sha256').update(whole).digest('hex').slice(0, MARK)
-  return short === '' ? mark : `${short.slice(0, LONGEST - MARK - 1).replace(/-$/, '')}-${mark}`
+  const [ascii, unicode] = [latin(name), folded(name)]
+  // Add a hash only where needed, so that existing step ids stay the same.
+  if (ascii === unicode || (ascii !== '' && !isShared) || !/[\p{L}\p{N}]/u.test(unicode)) return ascii
+  const hash = createHash('sha256').update(unicode).digest('hex').slice(0, MARK)
+  return ascii === '' ? hash : `${ascii.slice(0, LONGEST - MARK - 1).replace(/-$/, '')}-${hash}`
 }
 
 function latin(name: string): string {
@@ -31,7 +31,7 @@ function latin(name: string): string {
   return slug.slice(0, LONGEST).replace(/-$/, '')
 }
 
-/** The name with the letters of every script, alike for those that differ only in case or punctuation. */
+/** Keeps the letters of all scripts. Names that differ only in case or punctuation give the same result. */
 function folded(name: string): string {
   return name
     .normalize('NFKC')

@@ -7,7 +7,7 @@ import { Mistake } from './mistake.ts'
 import { fileSays } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
 
-/** A parameter as it is now, its words with single blanks between. */
+/** The current value of a kernel parameter, with whitespace collapsed. */
 export const sysctlFact: Fact<{ readonly value: string }> = {
   name: 'step.sysctl',
   about: 'The current value of the kernel parameter args {name}: null if there is none, or {value}.',
@@ -19,7 +19,6 @@ export const sysctlFact: Fact<{ readonly value: string }> = {
   },
 }
 
-/** A parameter of the kernel, now and at every start. @throws Mistake */
 function sysctlDeed(spec: SysctlSpec, { host, read }: Site, at: Mistake['path']): Deed {
   const name = read.text(spec.name, [...at, 'name'])
   if (!/^[a-z0-9_]+(\.[A-Za-z0-9_-]+)+$/.test(name))
@@ -33,12 +32,12 @@ function sysctlDeed(spec: SysctlSpec, { host, read }: Site, at: Mistake['path'])
     typeof spec.value === 'number' ? String(spec.value) : read.text(spec.value, [...at, 'value']),
   )
   if (!/^[^\r\n]+$/.test(value)) throw new Mistake('RB0907', [...at, 'value'], `'${name}' needs a value`)
-  // The last one counts at boot, and /etc/sysctl.conf is read as 99-sysctl.conf.
+  // The file must sort last to win at boot. /etc/sysctl.conf is read as 99-sysctl.conf.
   const path = `/etc/sysctl.d/99-z-runbook-${name}.conf`
   const content = `${name} = ${value}\n`
-  const place = { path, mode: '0644' }
+  const target = { path, mode: '0644' }
   return {
-    goal: [{ ...ask(sysctlFact, host, { name }), is: { value } }, fileSays(place, content, host)],
+    goal: [{ ...ask(sysctlFact, host, { name }), is: { value } }, fileSays(target, content, host)],
     run: [
       { write: path, content, mode: '0644' },
       { exec: { argv: ['sysctl', '-q', '-p', path] }, timeoutSeconds: 30 },
@@ -52,7 +51,6 @@ function plain(value: string): string {
   return value.trim().replaceAll(/[ \t]+/g, ' ')
 }
 
-/** The kernel's parameters on the twin. */
 const answerSysctl: Answer = ({ argv }, host, estate) => {
   const [program, ...words] = argv
   const last = words.at(-1) ?? ''
@@ -66,8 +64,8 @@ const answerSysctl: Answer = ({ argv }, host, estate) => {
   const content = estate.hosts[host]?.files[last]?.content
   if (content === undefined)
     return exit(255, '', `sysctl: cannot open "${last}": No such file or directory\n`)
-  for (const line of content.split('\n').filter(one => one !== '')) {
-    const [name = '', value = ''] = line.split('=').map(one => one.trim())
+  for (const line of content.split('\n').filter(text => text !== '')) {
+    const [name = '', value = ''] = line.split('=').map(text => text.trim())
     const { sysctl } = pretend(estate, host)
     if (sysctl[name] === undefined)
       return exit(
@@ -86,9 +84,9 @@ export const sysctl: Action<SysctlSpec> = {
   care: 'Not undone automatically: set the previous value.',
   facts: [sysctlFact],
   deed: sysctlDeed,
-  touches: deed => ({
+  touches: draft => ({
     goalPaths: true,
-    paths: goalArguments(deed, 'name').map(name => `/proc/sys/${name.replaceAll('.', '/')}`),
+    paths: goalArguments(draft, 'name').map(name => `/proc/sys/${name.replaceAll('.', '/')}`),
   }),
   answer: answerSysctl,
 }

@@ -12,7 +12,7 @@ import { pretend, pretended } from './pretend.ts'
 const LOOK_NAME = 'runbook-step-system'
 const SET_NAME = 'runbook-step-system-set'
 
-/** Words: what is asked, and the value that is wanted. Says `same`, or what it is. */
+/** Prints `same`, or else the current value of a system setting. Arguments: setting, wanted value. */
 const LOOK = `case $1 in
 hostname) now=$(uname -n) && boot=$(cat /etc/hostname) || exit; [ "$now" = "$boot" ] || now="$now now, $boot at boot" ;;
 timezone) now=$(readlink /etc/localtime) || now=none; now=\${now#*/zoneinfo/} ;;
@@ -26,7 +26,7 @@ module)
 esac
 if [ "$now" = "$2" ]; then echo same; else echo "\${now:-none}"; fi`
 
-/** Words: what is set, and its value. */
+/** Changes a system setting. Arguments: setting, value. */
 const SET = `case $1 in
 hostname)
   if [ -d /run/systemd/system ]; then hostnamectl set-hostname "$2"
@@ -52,7 +52,6 @@ locale)
   fi ;;
 esac`
 
-/** Whether the system is set up as wanted: 'same', or what it is. */
 export const systemFact: Fact<string> = {
   name: 'step.system',
   about:
@@ -64,7 +63,7 @@ export const systemFact: Fact<string> = {
   parse: ({ code, stdout }) => (code === 0 && stdout.trim() !== '' ? stdout.trim() : undefined),
 }
 
-/** What each value may look like. */
+/** The valid pattern for each setting, and the hint that is shown for an invalid value. */
 const forms = {
   hostname: [/^[a-zA-Z0-9]([a-zA-Z0-9.-]{0,62}[a-zA-Z0-9])?$/, "letters, digits, - and ., as in 'web-1'"],
   timezone: [/^[A-Za-z][A-Za-z0-9_+-]*(\/[A-Za-z0-9_+-]+)*$/, "as in 'Europe/Berlin'"],
@@ -72,7 +71,7 @@ const forms = {
   module: [/^[A-Za-z0-9_-]+$/, "as lsmod lists it, as in 'br_netfilter'"],
 } as const
 
-/** The files in which each setting is stored or shows. */
+/** The paths that store or reflect each setting. */
 const SETTING_PATHS: { readonly [setting: string]: readonly string[] } = {
   hostname: ['/etc/hostname', '/etc/machine-info', '/proc/sys/kernel/hostname'],
   timezone: ['/etc/localtime', '/etc/timezone'],
@@ -80,11 +79,10 @@ const SETTING_PATHS: { readonly [setting: string]: readonly string[] } = {
   module: ['/proc', '/sys', '/dev'],
 }
 
-/** What a machine is called, and what it knows from its start on. @throws Mistake */
 function systemDeed(spec: SystemSpec, { host, read }: Site, at: Mistake['path']): Deed {
   const goal: Check[] = []
   const run: Op[] = []
-  const want = (name: keyof typeof forms, given: string, here: Mistake['path']): string => {
+  const addGoal = (name: keyof typeof forms, given: string, here: Mistake['path']): string => {
     const [form, help] = forms[name]
     if (!form.test(given)) throw new Mistake('RB0907', here, `'${given}' is no ${name}`, help)
     const value = name === 'module' ? given.replaceAll('-', '_') : given
@@ -94,12 +92,12 @@ function systemDeed(spec: SystemSpec, { host, read }: Site, at: Mistake['path'])
   for (const name of ['hostname', 'timezone', 'locale'] as const) {
     const words = spec[name]
     if (words === undefined) continue
-    const value = want(name, read.text(words, [...at, name]), [...at, name])
+    const value = addGoal(name, read.text(words, [...at, name]), [...at, name])
     run.push({ exec: { argv: ['sh', '-c', SET, SET_NAME, name, value] }, timeoutSeconds: 120 })
   }
   const modules = read.list(spec.modules ?? [], [...at, 'modules'])
-  for (const [i, one] of modules.entries()) {
-    const module = want('module', one, [...at, 'modules', i])
+  for (const [i, name] of modules.entries()) {
+    const module = addGoal('module', name, [...at, 'modules', i])
     const path = `/etc/modules-load.d/runbook-${module}.conf`
     goal.push(fileSays({ path, mode: '0644' }, `${module}\n`, host))
     run.push(
@@ -117,7 +115,7 @@ function systemDeed(spec: SystemSpec, { host, read }: Site, at: Mistake['path'])
   return { goal, run, withinSeconds: 5, takes: { p50Seconds: 1, p90Seconds: 20 } }
 }
 
-/** The twin knows every time zone, locale and module. */
+/** Simulates system settings. Every time zone, locale and module is available. */
 const answerSystem: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   const [name = '', value = ''] = script?.words ?? []
@@ -144,9 +142,9 @@ export const system: Action<SystemSpec> = {
   care: 'Services keep the old time zone and locale until they are restarted. /etc/hosts stays as it is: add a new host name with `line`. What Red Hat does differently (/etc/locale.conf, language packs) was taken from its documentation, not tried.',
   facts: [systemFact],
   deed: systemDeed,
-  touches: deed => ({
+  touches: draft => ({
     goalPaths: true,
-    paths: goalArguments(deed, 'name').flatMap(name => SETTING_PATHS[name] ?? []),
+    paths: goalArguments(draft, 'name').flatMap(name => SETTING_PATHS[name] ?? []),
   }),
   answer: answerSystem,
 }

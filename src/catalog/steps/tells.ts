@@ -1,36 +1,36 @@
 import type { Json } from '../../plan/step.ts'
 import { literal, type ShellCheck } from '../../plan/shellCheck.ts'
 
-/** Nothing is at the path: what `stat` says in the only words that count as that. */
+/** Matches the failure of `stat` for a path that does not exist. */
 const ABSENT = '[!0]||*No such file or directory*'
 const SUM = '[0-9a-f]'.repeat(64)
 const MEMBERS = new Set(['kind', 'mode', 'owner', 'group', 'sha256', 'same'])
 
-/** Something is there. That there is nothing is never a goal. */
-export function thereTells(is: Json): ShellCheck | undefined {
-  return is === true ? telling('0|there|*', [ABSENT, ''], true) : undefined
+/** Handles only `true`, because no goal uses this fact to require that a path is absent. */
+export function thereTells(expected: Json): ShellCheck | undefined {
+  return expected === true ? telling('0|there|*', [ABSENT, ''], true) : undefined
 }
 
-/** What `stat` says of a path and what follows it, as a pattern: `{}` for whatever is there. Undefined: it cannot be put so. */
-export function pathTells(is: Json, quick: boolean): ShellCheck | undefined {
-  if (is === null)
+/** Translates an expected path status into shell patterns over the output of `stat`. Returns undefined if patterns cannot express it. */
+export function pathTells(expected: Json, quick: boolean): ShellCheck | undefined {
+  if (expected === null)
     return telling(ABSENT, [quick ? '0|*|[0-7]*|?*|?*|*' : `0|regular*|[0-7]*|?*|?*\n${SUM}  -|*`, ''], quick)
-  if (typeof is !== 'object' || Array.isArray(is)) return undefined
-  const wanted = is as { readonly [name: string]: Json }
+  if (typeof expected !== 'object' || Array.isArray(expected)) return undefined
+  const wanted = expected as { readonly [name: string]: Json }
   if (Object.entries(wanted).some(([name, value]) => !MEMBERS.has(name) || !isSayable(value)))
     return undefined
   const kind = wanted['kind'] ?? 'any'
   const type = typeof kind === 'string' ? TYPES[kind] : undefined
-  const rest = restOf(wanted)
-  if (type === undefined || rest === undefined) return undefined
-  // With a text to compare it is a file's, and without one nothing is read.
-  if (quick ? rest !== '' : rest === '' || kind !== 'file') return undefined
+  const contentLine = restOf(wanted)
+  if (type === undefined || contentLine === undefined) return undefined
+  // A quick check reads no content. A full check needs a regular file and content to compare.
+  if (quick ? contentLine !== '' : contentLine === '' || kind !== 'file') return undefined
   const mode = octal(wanted['mode'])
   const words = [type, mode, ...['owner', 'group'].map(name => word(wanted[name]))]
   if (words.includes(undefined)) return undefined
-  // What stands behind a file's line has been read whole, or the command has not ended with 0.
+  // Exit code 0 guarantees that the digest or comparison after the stat line is complete.
   const known = quick ? '0|*|[0-7]*|?*|?*|*' : `0|regular*|[0-7]*|?*|?*\n${KNOWN_REST[restKind(wanted)]}`
-  return telling(`0|${words.join('|')}${quick ? '' : '\n'}${rest}|*`, [known, ABSENT], quick)
+  return telling(`0|${words.join('|')}${quick ? '' : '\n'}${contentLine}|*`, [known, ABSENT], quick)
 }
 
 const TYPES: { readonly [kind: string]: string } = { any: '*', file: 'regular*', directory: 'directory' }
@@ -65,15 +65,15 @@ function telling(holds: string, known: readonly [string, string], quick: boolean
   return { holds, known, ...(quick && { quick: true as const }) }
 }
 
-/** Ends with this code, and says this where it is to say something. */
-export function commandTells(args: Json | undefined, is: Json): ShellCheck | undefined {
-  if (typeof is !== 'object' || is === null || Array.isArray(is)) return undefined
-  const { exit, output, ...more } = is as { readonly [name: string]: Json }
-  if (typeof exit !== 'number' || Object.keys(more).length > 0) return undefined
+/** Translates an expected exit code and optional output into shell patterns. */
+export function commandTells(args: Json | undefined, expected: Json): ShellCheck | undefined {
+  if (typeof expected !== 'object' || expected === null || Array.isArray(expected)) return undefined
+  const { exit, output, ...otherMembers } = expected as { readonly [name: string]: Json }
+  if (typeof exit !== 'number' || Object.keys(otherMembers).length > 0) return undefined
   const known = ['[0-9]*|*', ''] as const
   if (output === undefined) return { holds: `${exit}|*`, known }
   const hasOutput = typeof args === 'object' && args !== null && 'output' in args
-  // An answer that was cut is for the parser.
+  // Long output may be truncated, so leave it to the fact's parser.
   if (typeof output !== 'string' || !hasOutput || output === '' || output.length > 1_000) return undefined
   const text = literal(output)
   return text === undefined ? undefined : { holds: `${exit}|${text}|*`, known }

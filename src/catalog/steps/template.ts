@@ -4,9 +4,8 @@ import { written } from './file.ts'
 import type { Mistake } from './mistake.ts'
 import { render } from './render.ts'
 
-/** A file made from a template beside the playbook. @throws Mistake, Undecided */
-function templateDeed(spec: TemplateSpec, site: Site, at: Mistake['path']): Deed {
-  const { read } = site
+function templateDeed(spec: TemplateSpec, context: Site, at: Mistake['path']): Deed {
+  const { read } = context
   const variables = Object.fromEntries(
     Object.entries(spec.variables).map(([name, value]) => [
       name,
@@ -14,7 +13,7 @@ function templateDeed(spec: TemplateSpec, site: Site, at: Mistake['path']): Deed
     ]),
   )
   const content = render(spec.text, spec.source.file, variables, read.scope, [...at, 'source'], read.unseen)
-  return written(content, spec, site, at)
+  return written(content, spec, context, at)
 }
 
 export const template: Action<TemplateSpec> = {

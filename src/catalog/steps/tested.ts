@@ -6,14 +6,13 @@ import { type Answer, scriptOf, type Site } from './action.ts'
 import { commandOf } from './command.ts'
 import { Mistake } from './mistake.ts'
 
-/** How long a look at a new text may take. */
 export const TEST_SECONDS = 30
 const FILE = /\$\{\{\s*file\s*\}\}/g
 
-/** By this name the first word tells a command that only tries something, and changes nothing. */
+/** Marks a command that only validates a file and changes nothing. */
 export const TRY_NAME = 'runbook-step-try'
 
-/** Words: the new text, then the command that tests it. */
+/** Runs a validation command, and deletes the temporary file if it fails. Arguments: temporary file, command. */
 const TRY = `part=$1
 shift
 "$@" && exit
@@ -21,23 +20,23 @@ rm -f -- "$part"
 echo "the old file stays as it was: $1 refuses the new text" >&2
 exit 1`
 
-/** Words: the new text, its place. */
+/** Moves a validated file into place and keeps the old owner. Arguments: temporary file, destination. */
 const PLACE = `part=$1 path=$2
 if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
 if [ -f "$path" ]; then mode=$(stat -c %a "$part") && chown --reference="$path" "$part" 2>/dev/null; chmod "$mode" "$part"; fi
 mv -f -- "$part" "$path" && dd if=/dev/null of="$path" conv=notrunc,fsync 2>/dev/null`
 
-/** Where a new text waits until it was tested. Programs that read whole folders leave out names with a dot in front. */
+/** Returns the temporary path for validation. The leading dot hides the file from programs that load a whole folder. */
 export function partOf(path: string): string {
   const slash = path.lastIndexOf('/')
   return `${path.slice(0, slash)}/.runbook-new-${path.slice(slash + 1)}`
 }
 
-/** The command that tests a new text, which it finds at `file`. @throws Mistake */
+/** Returns the `validate` command with `${{ file }}` replaced by the given path. @throws StepError */
 export function testWords(
   validate: CommandLine,
   file: string,
-  site: Site,
+  context: Site,
   at: Mistake['path'],
 ): readonly Value[] {
   if (!JSON.stringify(validate).match(FILE))
@@ -54,39 +53,39 @@ export function testWords(
       ...(shell !== undefined && { shell: shell.replaceAll(FILE, () => quote(file)) }),
     },
     {},
-    site,
+    context,
     at,
   )
   return words
 }
 
-/** Puts a text into its place once this command has found nothing wrong with it. Until then the old file is as it was. @throws Mistake */
+/** Returns operations that write a temporary file, validate it, and only then replace the real file. @throws StepError */
 export function testedWrite(
   { path, mode }: { readonly path: string; readonly mode: string },
   content: Value,
   validate: CommandLine,
-  site: Site,
+  context: Site,
   at: Mistake['path'],
 ): readonly Op[] {
-  const part = partOf(path)
-  const words = testWords(validate, part, site, at)
+  const tempPath = partOf(path)
+  const words = testWords(validate, tempPath, context, at)
   return [
-    { write: part, content, mode, replaces: path },
-    { exec: { argv: ['sh', '-c', TRY, TRY_NAME, part, ...words] }, timeoutSeconds: TEST_SECONDS },
-    { exec: { argv: ['sh', '-c', PLACE, 'runbook-step-tested', part, path] }, timeoutSeconds: 30 },
+    { write: tempPath, content, mode, replaces: path },
+    { exec: { argv: ['sh', '-c', TRY, TRY_NAME, tempPath, ...words] }, timeoutSeconds: TEST_SECONDS },
+    { exec: { argv: ['sh', '-c', PLACE, 'runbook-step-tested', tempPath, path] }, timeoutSeconds: 30 },
   ]
 }
 
-/** New texts on the twin. It has no programs that could refuse them. */
+/** Simulates a validated write. Validation always succeeds on a simulated host. */
 export const answerTested: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   if (script?.name === TRY_NAME) return exit(0)
   if (script?.name !== 'runbook-step-tested') return undefined
-  const [part = '', path = ''] = script.words
+  const [tempPath = '', path = ''] = script.words
   const files = estate.hosts[host]?.files ?? {}
-  const came = files[part]
-  if (came === undefined || files[`${path}/`] !== undefined) return exit(1, '', `${path} is a folder\n`)
-  Reflect.deleteProperty(files, part)
-  files[path] = came
+  const candidate = files[tempPath]
+  if (candidate === undefined || files[`${path}/`] !== undefined) return exit(1, '', `${path} is a folder\n`)
+  Reflect.deleteProperty(files, tempPath)
+  files[path] = candidate
   return exit(0)
 }

@@ -7,32 +7,31 @@ import type { Topology } from '../../playbook/topology.ts'
 import { CONDITION_FACT } from './data.ts'
 import { entriesOf, groupsOf } from './entries.ts'
 
-/** The interpreters that own steps may need. They take long to load, so only who writes for them pays for them. */
+/** The interpreters that playbook steps may need. They are slow to load, so each is imported only on demand. */
 export interface StepTools {
   readonly cel: typeof Cel
   readonly liquid: typeof Liquid
-  /** What `matches` is: its time is in proportion to the text, whatever the pattern. */
+  /** Regular expressions for `matches` and `line`. RE2 runs in linear time for any pattern. */
   readonly re2js: typeof Re2
 }
 
 let loaded: { -readonly [name in keyof StepTools]?: StepTools[name] } | undefined
 
-/** Loads all, once. */
 export async function loadStepTools(): Promise<void> {
   await load(true, true, true)
 }
 
-/** Loads what these steps need. To be awaited before a playbook with `steps` is checked or compiled. */
+/** Loads the interpreters that a playbook needs. Await this before checking or compiling a playbook with `steps`. */
 export async function loadToolsFor({ steps = [], vars, hostVars }: Topology): Promise<void> {
-  const all = [...groupsOf(steps), ...entriesOf(steps)].map(({ spec }) => spec)
+  const specs = [...groupsOf(steps), ...entriesOf(steps)].map(({ spec }) => spec)
   await load(
-    all.some(hasExpression) || JSON.stringify([vars, hostVars]).includes('${{'),
-    all.some(({ actions }) => actions.some(({ kind }) => kind === 'template')),
-    JSON.stringify([steps, vars, hostVars]).includes('matches') || all.some(hasLine),
+    specs.some(hasExpression) || JSON.stringify([vars, hostVars]).includes('${{'),
+    specs.some(({ actions }) => actions.some(({ kind }) => kind === 'template')),
+    JSON.stringify([steps, vars, hostVars]).includes('matches') || specs.some(hasLine),
   )
 }
 
-/** Loads what it takes to go on with a plan: conditions that could not be told when it was made. */
+/** Loads the interpreters if the plan has conditions that are evaluated at run time. */
 export async function loadToolsToRun({ steps }: Pick<Plan, 'steps'>): Promise<void> {
   if (steps.some(({ onlyFor }) => onlyFor?.some(({ fact }) => fact === CONDITION_FACT))) await loadStepTools()
 }
@@ -44,7 +43,6 @@ async function load(cel: boolean, liquid: boolean, re2js: boolean): Promise<void
   if (re2js) tools.re2js ??= await import('re2js')
 }
 
-/** Its patterns are those of `matches`. */
 function hasLine({ actions, whole = [] }: StepSpec): boolean {
   return [...actions, ...whole].some(({ kind }) => kind === 'line')
 }
@@ -53,12 +51,12 @@ function hasExpression({ when, forEach, whole, uses, actions }: StepSpec): boole
   return when !== undefined || whole !== undefined || JSON.stringify([forEach, uses, actions]).includes('${{')
 }
 
-/** Whether that has been awaited. */
+/** True once one of the load functions has been called. */
 export function hasStepTools(): boolean {
   return loaded !== undefined
 }
 
-/** @throws Error when it was not loaded: a mistake in the code */
+/** @throws Error if the interpreter was not loaded, which is a bug in the caller */
 export function stepTool<Name extends keyof StepTools>(name: Name): StepTools[Name] {
   const tool = loaded?.[name]
   if (tool === undefined) throw new Error(`these steps need ${name}, and it was not loaded`)

@@ -10,13 +10,13 @@ import type { Placing } from './paths.ts'
 const LOOK_NAME = 'runbook-step-unpacked'
 const SET_NAME = 'runbook-step-unpack'
 
-/** A record has the archive's digest and the member, then size, time and name of each file that came from there. */
+/** Locates the record of an extraction, which lists the archive's digest and member, then each file's size, time and name. */
 const RECORD = `records=$HOME/.runbook/unpacked
 [ ! -O /var/lib/runbook ] || records=/var/lib/runbook/unpacked
 record=$records/$(printf %s "$path" | sha256sum | cut -c1-32)
 files() { tr '\\n' '\\0' | xargs -0 stat -c '%s %Y %n' --; }`
 
-/** Words: path, digest, member. */
+/** Compares extracted files with their record. Arguments: path, digest, member. */
 const LOOK = `path=$1 from="$2 $3"
 ${RECORD}
 if [ ! -e "$path" ]; then LC_ALL=C stat -- "$path" 2>&1 | grep -q 'No such file or directory' && echo none; exit; fi
@@ -27,8 +27,8 @@ if [ "$(head -n 1 "$record")" = "$from" ] &&
 then echo same; else echo other; fi`
 
 /**
- * Words: archive, path, digest, member, mode, owner; the last two may be empty. A file replaces the old one; a folder is laid over what is there,
- * which keeps its mode and owner, and what an earlier archive brought and this one does not is taken away.
+ * Extracts an archive member. Arguments: archive, path, digest, member, mode (optional), owner (optional). A file replaces the
+ * old file. A folder is merged into the existing folder, and files that only the previous archive had are deleted.
  */
 const SET = `part=$1 path=$2 from="$3 $4" member=$4 mode=$5 owner=$6
 ${RECORD}
@@ -67,7 +67,7 @@ else
 fi
 { printf '%s\\n' "$from" && printf '%s\\n' "$names" | files; } >"$record" && rm -f -- "$part"`
 
-/** Whether what lies at a path came from an archive, and is as it was. */
+/** Reports whether a path was extracted from the given archive and is unmodified. */
 export const unpackedFact: Fact<'same' | 'other'> = {
   name: 'step.unpacked',
   about:
@@ -80,26 +80,29 @@ export const unpackedFact: Fact<'same' | 'other'> = {
     ],
   }),
   parse({ code, stdout }) {
-    const said = stdout.trim()
+    const output = stdout.trim()
     if (code !== 0) return undefined
-    return said === 'none' ? null : said === 'same' || said === 'other' ? said : undefined
+    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
   },
 }
 
-/** @throws Mistake unless it is a path within an archive */
+/** @throws StepError if the name is absolute or contains `..` */
 export function memberOf(name: string, at: Mistake['path']): string {
   if (!/^\/|(^|\/)\.\.(\/|$)/.test(name)) return name
   throw new Mistake('RB0907', at, `'${name}' is no path in an archive`)
 }
 
-/** Takes a member out of the archive at `part`, which is then gone. Mode and owner are those of the archive and of root unless they are given. */
+/**
+ * Returns the goal and the operation that extract a member and delete the archive at `part`. By default the files keep the
+ * archive's mode and belong to root.
+ */
 export function unpacked(
   { path, owner = '', group = '' }: Placing,
   mode: string,
   { part, sha256, member }: { readonly part: string; readonly sha256: string; readonly member: string },
   host: string,
 ): { readonly goal: readonly Check[]; readonly op: Op } {
-  const belongs = owner === '' && group === '' ? '' : group === '' ? owner : `${owner}:${group}`
+  const ownership = owner === '' && group === '' ? '' : group === '' ? owner : `${owner}:${group}`
   const is = {
     ...(mode !== '' && { mode }),
     ...(owner !== '' && { owner }),
@@ -111,29 +114,29 @@ export function unpacked(
       ...(Object.keys(is).length === 0 ? [] : [{ fact: 'step.path', host, args: { path }, is }]),
     ],
     op: {
-      exec: { argv: ['sh', '-c', SET, SET_NAME, part, path, sha256, member, mode, belongs] },
+      exec: { argv: ['sh', '-c', SET, SET_NAME, part, path, sha256, member, mode, ownership] },
       timeoutSeconds: 600,
     },
   }
 }
 
-/** Archives on the twin, which keeps a mark of what came from where. */
+/** Simulates an extraction by storing a fingerprint of the archive and member. */
 export const answerUnpacked: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   const files = estate.hosts[host]?.files ?? {}
-  const markOf = (sha256: string, member: string): string =>
+  const fingerprint = (sha256: string, member: string): string =>
     `sha256:${createHash('sha256').update(`${sha256} ${member}`).digest('hex')}`
   if (script?.name === LOOK_NAME) {
     const [path = '', sha256 = '', member = ''] = script.words
     const file = files[path]
     return exit(
       0,
-      file === undefined ? 'none\n' : file.content === markOf(sha256, member) ? 'same\n' : 'other\n',
+      file === undefined ? 'none\n' : file.content === fingerprint(sha256, member) ? 'same\n' : 'other\n',
     )
   }
   if (script?.name !== SET_NAME) return undefined
   const [part = '', path = '', sha256 = '', member = '', mode = ''] = script.words
   Reflect.deleteProperty(files, part)
-  files[path] = { content: markOf(sha256, member), mode: mode === '' ? '0755' : mode }
+  files[path] = { content: fingerprint(sha256, member), mode: mode === '' ? '0755' : mode }
   return exit(0)
 }

@@ -48,8 +48,8 @@ fi
 echo end`
 
 /**
- * Words: name=version, and for people what it replaces. What was brought along by another package stays so: 'apt-get install' would take it for
- * wanted.
+ * Upgrades packages. Each argument is `name=version`, followed by a remark for readers of the plan. Restores the `auto` mark of
+ * dependencies, which `apt-get install` would mark as manually installed.
  */
 const SET = `${APT}
 for one in "$@"; do set -- "$@" "\${one%% *}"; shift; done
@@ -75,16 +75,14 @@ const CHECK = `if command -v dpkg-query >/dev/null; then
   dpkg-query -W -f='\${db:Status-Status} \${Package}=\${Version}\\n\${db:Status-Status} \${binary:Package}=\${Version}\\n' | sed -n 's/^installed //p'
 else rpm -qa --qf '%{NAME}.%{ARCH}=%{VERSION}-%{RELEASE}\\n'; fi && echo end`
 
-/** A package that has a newer version. */
 type Newer = {
   readonly name: string
-  /** Null: it comes along with another one. */
+  /** The installed version, or null for a new dependency. */
   readonly from: string | null
   readonly to: string
   readonly security: boolean
 }
 
-/** What the package sources have that is newer than what is installed. */
 export const upgradesFact: Fact<{ readonly packages: readonly Newer[] }> = {
   name: 'step.upgrades',
   about:
@@ -104,7 +102,7 @@ export const upgradesFact: Fact<{ readonly packages: readonly Newer[] }> = {
   },
 }
 
-/** Whether these versions are installed. */
+/** Reports which of the given package versions are not installed. */
 export const versionsFact: Fact<{ readonly missing: readonly string[] }> = {
   name: 'step.versions',
   about: 'Which of args {packages} (name=version) are not installed in that version: {missing}.',
@@ -114,20 +112,19 @@ export const versionsFact: Fact<{ readonly missing: readonly string[] }> = {
     const lines = stdout.split('\n')
     const wanted = member(args, 'packages')
     if (code !== 0 || lines.at(-2) !== 'end' || !Array.isArray(wanted)) return undefined
-    const there = new Set(lines)
-    // rpm leaves the epoch out.
+    const installed = new Set(lines)
+    // rpm omits the epoch from versions.
     return {
       missing: (wanted as readonly string[]).filter(
-        one => !there.has(one) && !there.has(one.replace(/=\d+:/, '=')),
+        entry => !installed.has(entry) && !installed.has(entry.replace(/=\d+:/, '=')),
       ),
     }
   },
 }
 
-/** Hosts whose package sources decide what a step does. */
 export function askUpgrades({ steps = [] }: Topology): readonly FactRef[] {
-  const hosts = entriesOf(steps).flatMap(({ spec: { actions, hosts: on } }) =>
-    actions.some(one => one.kind === 'package' && isNewest(one)) ? on : [],
+  const hosts = entriesOf(steps).flatMap(({ spec: { actions, hosts: stepHosts } }) =>
+    actions.some(action => action.kind === 'package' && isNewest(action)) ? stepHosts : [],
   )
   return [...new Set(hosts)].sort().map(host => ({ fact: upgradesFact.name, host }))
 }
@@ -136,10 +133,10 @@ export function isNewest({ state, upgrade }: PackageSpec): boolean {
   return upgrade !== undefined || state === 'latest'
 }
 
-/** It has rules of its own: see `docker.version`. */
+/** Docker Engine packages, which `upgrade` skips because `docker.version` controls them. */
 const ENGINE = /^(docker-(ee|ce)|docker\.io|containerd)/
 
-/** Upgrades to what the plan names. @param names none: all that `upgrade` says. @throws Undecided */
+/** Upgrades to the exact versions found during planning. `names` is ignored if the step has `upgrade`. @throws UndecidedError */
 export function upgradeDeed(
   host: HostName,
   { upgrade }: PackageSpec,
@@ -147,9 +144,9 @@ export function upgradeDeed(
   facts: Facts,
 ): Pick<Deed, 'goal' | 'run'> {
   const ref = { fact: upgradesFact.name, host }
-  const seen = answerTo<{ readonly packages: readonly Newer[] }>(ref, facts)
-  if (!seen) throw new Undecided(`what can be upgraded is told by the package sources of ${host}`, ref)
-  const newer = seen.packages.filter(({ name, security }) =>
+  const answer = answerTo<{ readonly packages: readonly Newer[] }>(ref, facts)
+  if (!answer) throw new Undecided(`what can be upgraded is told by the package sources of ${host}`, ref)
+  const newer = answer.packages.filter(({ name, security }) =>
     upgrade === undefined
       ? names.includes(name.replace(/[:.][a-z0-9_]+$/, '')) || names.includes(name)
       : !ENGINE.test(name) && (upgrade === 'all' || security),
@@ -165,7 +162,7 @@ export function upgradeDeed(
   }
 }
 
-/** Package sources on the twin: what its archive has in another version is newer. */
+/** Simulates upgrades. Any package whose version differs from the simulated repository's counts as upgradable. */
 export const answerUpgrades: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   const os = osOf(estate, host)
@@ -191,7 +188,6 @@ export const answerUpgrades: Answer = (line, host, estate) => {
   return exit(0)
 }
 
-/** What makes steps differ, besides the machines. */
 export function knownUpgrades({ hosts }: Topology, facts: Facts): readonly (Json | undefined)[] {
   return Object.keys(hosts).map(host => answerTo({ fact: upgradesFact.name, host }, facts))
 }

@@ -18,7 +18,7 @@ getent passwd "$name" >/dev/null && exit
 if getent group "$name" >/dev/null; then set -- --gid "$name" "$@"; fi
 exec useradd "$@" "$name"`
 
-/** A user of the host: null, or `{uid, shell, home, groups: {name: true}}`; its own group is among the groups. */
+/** A user's uid, shell, home and groups (including the primary group), or null if the user does not exist. */
 export const userFact: Fact = {
   name: 'step.user',
   about: 'A user account on the host, args {name}: null, or {uid, shell, home, groups: {name: true}}.',
@@ -48,7 +48,7 @@ export const userFact: Fact = {
 const ACCOUNT =
   'user=$(getent passwd "$1"); rc=$?; [ $rc = 2 ] && { echo none; exit 0; }; [ $rc = 0 ] && echo "$user" && id -gn -- "$1"'
 
-/** What else there is to know of a user. */
+/** A user's primary group and comment field. */
 export const accountFact: Fact<{ readonly group: string; readonly comment: string }> = {
   name: 'step.account',
   about: 'The own group and the comment of a user on the host, args {name}: null, or {group, comment}.',
@@ -63,7 +63,7 @@ export const accountFact: Fact<{ readonly group: string; readonly comment: strin
   },
 }
 
-/** A user of the hosts. Groups it is in and that are not named stay. @throws Mistake */
+/** Builds a step that creates, updates or removes a user. Existing group memberships are kept. @throws StepError */
 function userDeed(spec: UserSpec, { host, read }: Site, at: Mistake['path']): Deed {
   const name = accountName(read.text(spec.name, [...at, 'name']), [...at, 'name'])
   const takes = { p50Seconds: 1, p90Seconds: 5 }
@@ -91,7 +91,7 @@ function userDeed(spec: UserSpec, { host, read }: Site, at: Mistake['path']): De
   const comment = spec.comment === undefined ? undefined : read.text(spec.comment, [...at, 'comment'])
   if (comment !== undefined && /[:\r\n]/.test(comment))
     throw new Mistake('RB0907', [...at, 'comment'], "a comment has neither ':' nor a line end")
-  const more = [
+  const credentials = [
     ...(spec.authorizedKeys === undefined
       ? []
       : [
@@ -104,20 +104,20 @@ function userDeed(spec: UserSpec, { host, read }: Site, at: Mistake['path']): De
       ? []
       : [passwordHash(host, name, read.value(spec.password, [...at, 'password']), [...at, 'password'])]),
   ]
-  const both = [
+  const commonOptions = [
     ...(uid === undefined ? [] : ['--uid', String(uid)]),
     ...(shell === undefined ? [] : ['--shell', shell]),
     ...(home === undefined ? [] : ['--home', home]),
     ...(group === undefined ? [] : ['--gid', group]),
     ...(comment === undefined ? [] : ['--comment', comment]),
   ]
-  const also = groups.length === 0 ? [] : ['--groups', groups.join(',')]
-  const create = [spec.system ? '--system' : '--create-home', ...both, ...also]
-  const modify = [...both, ...(also.length === 0 ? [] : ['--append', ...also])]
+  const groupOptions = groups.length === 0 ? [] : ['--groups', groups.join(',')]
+  const create = [spec.system ? '--system' : '--create-home', ...commonOptions, ...groupOptions]
+  const modify = [...commonOptions, ...(groupOptions.length === 0 ? [] : ['--append', ...groupOptions])]
   const run: readonly Op[] = [
     { exec: { argv: ['sh', '-c', ADD, 'runbook-step-user-add', name, ...create] }, timeoutSeconds: 60 },
     ...(modify.length === 0 ? [] : [{ exec: { argv: ['usermod', ...modify, name] }, timeoutSeconds: 60 }]),
-    ...more.map(({ op }) => op),
+    ...credentials.map(({ op }) => op),
   ]
   return {
     goal: [
@@ -142,7 +142,7 @@ function userDeed(spec: UserSpec, { host, read }: Site, at: Mistake['path']): De
               is: { ...(group !== undefined && { group }), ...(comment !== undefined && { comment }) },
             },
           ]),
-      ...more.map(({ check }) => check),
+      ...credentials.map(({ check }) => check),
     ],
     run,
     withinSeconds: 5,
@@ -152,14 +152,13 @@ function userDeed(spec: UserSpec, { host, read }: Site, at: Mistake['path']): De
 
 const ACCOUNT_FILES = ['passwd', 'shadow', 'group', 'gshadow', 'subuid', 'subgid'].map(name => `/etc/${name}`)
 
-function touchedByUser(deed: Deed): Touches {
-  const [name = ''] = goalArguments(deed, 'name')
-  const home = member(deed.goal[0]?.is, 'home')
+function touchedByUser(draft: Deed): Touches {
+  const [name = ''] = goalArguments(draft, 'name')
+  const home = member(draft.goal[0]?.is, 'home')
   const usualHome = name === 'root' ? '/root' : `/home/${name}`
   return { names: [name], paths: [...ACCOUNT_FILES, typeof home === 'string' ? home : usualHome] }
 }
 
-/** Users on the twin. */
 const answerUsers: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   if (line.argv[0] === 'userdel') {
@@ -184,16 +183,16 @@ const answerUsers: Answer = (line, host, estate) => {
     return exit(0, user === undefined ? 'none\n' : `${script.words[0]}:${fields}\n${user.group}\n`)
   }
   const [program = '', ...rest] = line.argv
-  // The twin keeps no groups without members.
+  // The simulation does not track groups that these commands create.
   if (program === 'groupadd' || program === 'addgroup') return exit(0)
-  const isOwn = program === 'useradd' || program === 'adduser'
+  const isUserCommand = program === 'useradd' || program === 'adduser'
   const isScript = script?.name === 'runbook-step-user-add'
-  const isAdd = isScript || isOwn
+  const isAdd = isScript || isUserCommand
   if (!isAdd && program !== 'usermod') return undefined
   const words = isScript ? script.words : rest
   const name = (isScript ? words[0] : words.at(-1)) ?? ''
   const before = pretended(estate, host).users[name]
-  if (isOwn && before !== undefined) return exit(9, '', `${program}: user '${name}' already exists\n`)
+  if (isUserCommand && before !== undefined) return exit(9, '', `${program}: user '${name}' already exists\n`)
   if (isAdd && before !== undefined) return exit(0)
   if (!isAdd && before === undefined) return exit(6, '', `usermod: user '${name}' does not exist\n`)
   const { users } = pretend(estate, host)

@@ -8,49 +8,49 @@ import { piecesOf, readerOf } from './words.ts'
 export type HostValues = Pick<Scope, 'vars' | 'failed'>
 
 type Path = Mistake['path']
-/** Values as written. */
+/** Variables as written in the playbook, with their expressions unevaluated. */
 export type Raw = { readonly [name: string]: Json }
 
 const made = new WeakMap<Raw, HostValues>()
 
 /**
- * The values of one host, those that are made of others filled in. What cannot be had is no error until a step uses it.
- * @param own in place of the common ones
+ * Evaluates the variables of one host. A variable that fails becomes an error only when a step uses it.
+ * @param hostVars overrides for the playbook's `vars`
  */
-export function valuesOf(vars: Raw, own: Raw | undefined, around: Omit<Scope, 'vars'>): HostValues {
-  if (own === undefined && !hasExpression(vars)) {
+export function valuesOf(vars: Raw, hostVars: Raw | undefined, baseScope: Omit<Scope, 'vars'>): HostValues {
+  if (hostVars === undefined && !hasExpression(vars)) {
     const known = made.get(vars) ?? { vars: given(vars) }
     made.set(vars, known)
     return known
   }
-  const all = given({ ...vars, ...own })
+  const merged = given({ ...vars, ...hostVars })
   const pathOf = (name: string): Path =>
-    own !== undefined && Object.hasOwn(own, name) ? ['hosts', around.host.name, 'vars', name] : ['vars', name]
-  return hasExpression(all) ? new Filling(all, around, pathOf).all() : { vars: all }
+    hostVars !== undefined && Object.hasOwn(hostVars, name) ? ['hosts', baseScope.host.name, 'vars', name] : ['vars', name]
+  return hasExpression(merged) ? new Filling(merged, baseScope, pathOf).all() : { vars: merged }
 }
 
-/** The values of a file of steps: those that it is given, and its defaults, which may be made of these. */
+/** Evaluates the variables of a `uses` file: the values passed by `with`, and the defaults, which may refer to them. */
 export function fill(
   defaults: Raw,
   values: Named,
-  around: Omit<Scope, 'vars'>,
+  baseScope: Omit<Scope, 'vars'>,
   pathOf: (name: string) => Path,
 ): HostValues {
-  return new Filling(given(defaults), around, pathOf, values).all()
+  return new Filling(given(defaults), baseScope, pathOf, values).all()
 }
 
 export function hasExpression(value: Json): boolean {
   return JSON.stringify(value).includes('${{')
 }
 
-/** A name that was left empty and given nowhere is none. */
+/** A variable that is left empty counts as undefined. */
 function given(raw: Raw): Raw {
   return Object.values(raw).includes(null)
     ? Object.fromEntries(Object.entries(raw).filter(([, value]) => value !== null))
     : raw
 }
 
-/** Fills in `${{ … }}`, each value once and after those that it needs. */
+/** Evaluates `${{ … }}` in variables, in dependency order, and detects cycles. */
 class Filling {
   readonly #raw: Raw
   readonly #around: Omit<Scope, 'vars'>
@@ -58,10 +58,10 @@ class Filling {
   readonly #done: Map<string, Data>
   readonly #failed = new Map<string, Error>()
 
-  constructor(raw: Raw, around: Omit<Scope, 'vars'>, pathOf: (name: string) => Path, known: Named = {}) {
+  constructor(raw: Raw, baseScope: Omit<Scope, 'vars'>, pathOf: (name: string) => Path, known: Named = {}) {
     this.#done = new Map(Object.entries(known))
     this.#raw = raw
-    this.#around = around
+    this.#around = baseScope
     this.#pathOf = pathOf
   }
 
@@ -73,45 +73,45 @@ class Filling {
     }
   }
 
-  #need(name: string, asking: readonly string[]): void {
+  #need(name: string, dependents: readonly string[]): void {
     if (this.#done.has(name) || this.#failed.has(name) || !Object.hasOwn(this.#raw, name)) return
-    const way = [...asking, name]
-    if (asking.includes(name)) {
-      const [first = '', ...others] = way.slice(asking.indexOf(name))
+    const chain = [...dependents, name]
+    if (dependents.includes(name)) {
+      const [first = '', ...others] = chain.slice(dependents.indexOf(name))
       const message = `'${first}' needs ${others.map(other => `'${other}'`).join(', which needs ')}`
       throw new Mistake('RB0930', [], message, 'write one of them out')
     }
     try {
-      this.#done.set(name, this.#filled(this.#raw[name] ?? null, [], way))
+      this.#done.set(name, this.#filled(this.#raw[name] ?? null, [], chain))
     } catch (error) {
       if (!(error instanceof Mistake || error instanceof Undecided)) throw error
-      const isOurs = error instanceof Mistake && error.where === undefined
-      const where = isOurs ? [...this.#pathOf(name), ...error.path] : undefined
-      this.#failed.set(name, isOurs ? new Mistake(error.code, [], error.message, error.help, where) : error)
+      const needsLocation = error instanceof Mistake && error.where === undefined
+      const where = needsLocation ? [...this.#pathOf(name), ...error.path] : undefined
+      this.#failed.set(name, needsLocation ? new Mistake(error.code, [], error.message, error.help, where) : error)
     }
   }
 
-  #filled(value: Json, path: Path, way: readonly string[]): Data {
-    if (typeof value === 'string') return value.includes('${{') ? this.#worked(value, path, way) : value
+  #filled(value: Json, path: Path, chain: readonly string[]): Data {
+    if (typeof value === 'string') return value.includes('${{') ? this.#worked(value, path, chain) : value
     if (typeof value !== 'object' || value === null || !hasExpression(value)) return value
     if (Array.isArray(value))
-      return (value as readonly Json[]).map((one, i) => this.#filled(one, [...path, i], way))
+      return (value as readonly Json[]).map((child, i) => this.#filled(child, [...path, i], chain))
     return Object.fromEntries(
-      Object.entries(value).map(([name, one]) => [name, this.#filled(one, [...path, name], way)]),
+      Object.entries(value).map(([name, child]) => [name, this.#filled(child, [...path, name], chain)]),
     )
   }
 
-  #worked(words: string, path: Path, way: readonly string[]): Data {
-    for (const piece of piecesOf(words, path)) {
+  #worked(text: string, path: Path, chain: readonly string[]): Data {
+    for (const piece of piecesOf(text, path)) {
       if (typeof piece === 'string') continue
       for (const name of looseLanguage().reads(piece.expression)) {
-        this.#need(name, way)
+        this.#need(name, chain)
         const failed = this.#failed.get(name)
         if (failed !== undefined) throw failed
       }
     }
     return readerOf(looseLanguage(), { ...this.#around, vars: Object.fromEntries(this.#done) }).plain(
-      words,
+      text,
       path,
     )
   }

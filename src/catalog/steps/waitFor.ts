@@ -8,7 +8,7 @@ import { Mistake } from './mistake.ts'
 
 const LOOK_SECONDS = 5
 
-/** Whether `{address}` takes connections on TCP `{port}`, as seen from the host: `{open}`. Needs bash there. */
+/** Reports whether a TCP port accepts connections from the host. Requires bash on the host. */
 export const portFact: Fact = {
   name: 'step.port',
   subject: (args, host) => `port ${shown(member(args, 'port'))}, seen from ${host}`,
@@ -22,12 +22,12 @@ export const portFact: Fact = {
   }),
   parse({ code, stderr }) {
     if (code === 0) return { open: true }
-    // 127: no bash. Whatever bash itself says of a connection that did not come about means: not open.
+    // A timeout (124) or a connection error means closed. Other failures, such as a missing bash, are inconclusive.
     return code === 124 || (code === 1 && /\/dev\/tcp\/|connect/.test(stderr)) ? { open: false } : undefined
   },
 }
 
-/** How `{url}` answers, as seen from the host: `{status}`, 0 when it does not answer. `{insecure}`: whoever it is. Needs curl there. */
+/** The HTTP status of a URL as seen from the host, or 0 if there is no response. Requires curl on the host. */
 export const httpFact: Fact = {
   name: 'step.http',
   subject: (args, host) => `${shown(member(args, 'url'))}, seen from ${host}`,
@@ -49,9 +49,8 @@ export const httpFact: Fact = {
   },
 }
 
-/** Waits until a port is open, a URL answers or a look ends well. @throws Mistake */
-function waitForDeed(spec: WaitForSpec, site: Site, at: Mistake['path']): Deed {
-  const check = awaited(spec, site, at)
+function waitForDeed(spec: WaitForSpec, context: Site, at: Mistake['path']): Deed {
+  const check = awaited(spec, context, at)
   const { withinSeconds } = spec
   return {
     goal: [check],
@@ -61,8 +60,8 @@ function waitForDeed(spec: WaitForSpec, site: Site, at: Mistake['path']): Deed {
   }
 }
 
-function awaited(spec: WaitForSpec, site: Site, at: Mistake['path']): Check {
-  const { host, read } = site
+function awaited(spec: WaitForSpec, context: Site, at: Mistake['path']): Check {
+  const { host, read } = context
   const given = (['port', 'http', 'command'] as const).filter(key => spec[key] !== undefined)
   if (given.length !== 1)
     throw new Mistake(
@@ -101,7 +100,7 @@ function awaited(spec: WaitForSpec, site: Site, at: Mistake['path']): Check {
     const { insecure, status } = spec.http
     return { fact: httpFact.name, host, args: { url, ...(insecure && { insecure }) }, is: { status } }
   }
-  return lookIs(spec.command ?? {}, {}, site, [...at, 'command'])
+  return lookIs(spec.command ?? {}, {}, context, [...at, 'command'])
 }
 
 export const waitFor: Action<WaitForSpec> = {

@@ -5,21 +5,21 @@ import { type Data, isList, isMap, isSecret, kindOf } from './data.ts'
 import { Mistake } from './mistake.ts'
 import type { Reader } from './words.ts'
 
-/** The action whose keys one `${{ … }}` gives. @throws Mistake for what could not stand in a playbook either */
+/** Evaluates an action that is given as a single `${{ … }}`. @throws StepError if the result violates the playbook schema */
 export function wholeOf({ whole = [] }: StepSpec, read: Reader): ActionSpec {
   const [only] = whole
   if (only === undefined) throw new Error('a step without an action was made')
   const { kind, keys } = only
   if (read.scope.itemsOf !== undefined) return { kind: 'pause', message: keys, always: true }
-  const given = read.plain(keys, [kind])
-  if (!isMap(given))
+  const value = read.plain(keys, [kind])
+  if (!isMap(value))
     throw new Mistake(
       'RB0905',
       [kind],
-      `'${keys}' is ${kindOf(given)}, and a map is wanted`,
+      `'${keys}' is ${kindOf(value)}, and a map is wanted`,
       'as in { name: ann }',
     )
-  const action = actionFrom(kind, written(given))
+  const action = actionFrom(kind, written(value))
   if ('kind' in action) return action
   throw new Mistake(
     action.code,
@@ -30,7 +30,7 @@ export function wholeOf({ whole = [] }: StepSpec, read: Reader): ActionSpec {
   )
 }
 
-/** As a playbook would have it: a value's text is one, whatever stands in it, and its secrets stay references. */
+/** Converts a value back to playbook syntax. A literal `${{` is escaped, and secrets become references again. */
 function written(value: Data): Json {
   if (isSecret(value)) {
     const isFact = typeof value.value === 'object' && 'fact' in value.value
@@ -39,5 +39,5 @@ function written(value: Data): Json {
   if (typeof value === 'string') return value.includes('${{') ? `\${{ ${JSON.stringify(value)} }}` : value
   if (typeof value !== 'object' || value === null) return value
   if (isList(value)) return value.map(written)
-  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, written(one)]))
+  return Object.fromEntries(Object.entries(value).map(([name, child]) => [name, written(child)]))
 }

@@ -7,119 +7,119 @@ import type { Language } from './expression.ts'
 import { Mistake } from './mistake.ts'
 import type { Scope } from './scope.ts'
 
-/** A text in pieces: what stands as it is, and the expressions between `${{` and `}}`. */
+/** A piece of a string: literal text, or an expression between `${{` and `}}`. */
 export type Piece = string | { readonly expression: string }
 
 type Path = Mistake['path']
 
-/** Takes a text apart. @throws Mistake when a `${{` has no `}}` */
-export function piecesOf(words: Words, path: Path): readonly Piece[] {
+/** Splits a string into literal text and expressions. @throws StepError if a `${{` is not closed */
+export function piecesOf(text: Words, path: Path): readonly Piece[] {
   const pieces: Piece[] = []
-  let at = 0
+  let position = 0
   for (;;) {
-    const open = words.indexOf('${{', at)
+    const open = text.indexOf('${{', position)
     if (open < 0) {
-      if (at < words.length) pieces.push(words.slice(at))
+      if (position < text.length) pieces.push(text.slice(position))
       return pieces
     }
-    if (open > at) pieces.push(words.slice(at, open))
-    const close = closing(words, open + 3)
+    if (open > position) pieces.push(text.slice(position, open))
+    const close = closing(text, open + 3)
     if (close < 0)
       throw new Mistake(
         'RB0904',
         path,
-        `'\${{' without '}}' in '${shown(words.slice(open))}'`,
+        `'\${{' without '}}' in '${shown(text.slice(open))}'`,
         'a text that shall hold \'${{\' is written ${{ "${{" }}',
       )
-    pieces.push({ expression: words.slice(open + 3, close).trim() })
-    at = close + 2
+    pieces.push({ expression: text.slice(open + 3, close).trim() })
+    position = close + 2
   }
 }
 
-/** Where the `}}` stands that closes; those in texts and those of maps do not. -1: nowhere. */
-function closing(words: string, from: number): number {
+/** Returns the index of the closing `}}`, or -1. Skips braces inside strings and map literals. */
+function closing(text: string, from: number): number {
   let depth = 0
   let quote: string | undefined
-  for (let at = from; at < words.length; at++) {
-    const char = words[at]
+  for (let position = from; position < text.length; position++) {
+    const char = text[position]
     if (quote !== undefined) {
-      if (char === '\\') at += 1
+      if (char === '\\') position += 1
       else if (char === quote) quote = undefined
     } else if (char === '"' || char === "'") quote = char
     else if (char === '{') depth += 1
     else if (char === '}') {
-      if (depth === 0 && words[at + 1] === '}') return at
+      if (depth === 0 && text[position + 1] === '}') return position
       depth = Math.max(0, depth - 1)
     }
   }
   return -1
 }
 
-/** Reads what a step says for one host. All throw Mistake, or Undecided when the machine is not known. */
+/** Evaluates the values of a step for one host. Every method throws StepError, or UndecidedError if a fact is not known yet. */
 export interface Reader {
   readonly scope: Scope
   text(words: Words, path: Path): string
-  /** The only way in for secrets, which stay references. */
+  /** Like `text`, but allows secrets, which remain references. */
   value(words: Words, path: Path): Value
-  /** A word that is one `${{ … }}` giving a list is taken as its items. */
+  /** Evaluates a list of strings. An item that is a single `${{ … }}` and gives a list is flattened. */
   list(words: readonly Words[], path: Path): readonly string[]
-  /** The same, where what is known only later may stand too. */
+  /** Like `list`, but allows values that are known only at run time. */
   values(words: readonly Words[], path: Path): readonly Value[]
   number(words: Words | number, path: Path): number
-  /** A text that is one `${{ … }}` gives what that gives, whatever it is. */
+  /** Evaluates a value. A string that is a single `${{ … }}` keeps the type of its result. */
   plain(value: Data, path: Path): Data
   condition(source: string, path: Path): boolean
-  /** What it takes to work a condition out when all that it asks is known. Undefined: it can be told now. */
+  /** Returns the condition with its inputs if it must be evaluated at run time, else undefined. */
   later(source: string, path: Path): Later | undefined
-  /** Stands for what the machine is, where that is not known and a text is for people to read. */
+  /** Placeholders for `machine`, set when a step is rendered for display without facts about its host. */
   readonly unseen?: { readonly [name: string]: SecretMark }
 }
 
 export function readerOf(language: Language, scope: Scope): Reader {
   const evaluate = (source: string, path: Path): Data =>
     at(path, () => fromCel(language.evaluate(source, scope), source, path))
-  const loneOf = (words: Words, path: Path): Data => {
+  const evaluateSingle = (words: Words, path: Path): Data => {
     const [only] = piecesOf(words, path)
     return typeof only === 'object' ? evaluate(only.expression, path) : words
   }
-  /** @param how what is wrong with a list or a map there */
-  const partOf = (got: Data, source: string, path: Path, how: string): string | SecretMark => {
-    if (got instanceof SecretMark) return got
-    if (typeof got !== 'object') return String(got)
-    const help = isList(got) ? 'join it: list.join(", ")' : 'take a member of it, as in item.name'
-    throw new Mistake('RB0905', path, `'${shown(source)}' is ${kindOf(got)}, and ${how}`, help)
+  /** @param problem ends the error message if the result is a list or a map */
+  const toTextPart = (result: Data, source: string, path: Path, problem: string): string | SecretMark => {
+    if (result instanceof SecretMark) return result
+    if (typeof result !== 'object') return String(result)
+    const help = isList(result) ? 'join it: list.join(", ")' : 'take a member of it, as in item.name'
+    throw new Mistake('RB0905', path, `'${shown(source)}' is ${kindOf(result)}, and ${problem}`, help)
   }
   const value = (words: Words, path: Path): Value => {
     if (!words.includes('${{')) return words
     if (isLone(words, path)) {
-      const got = partOf(loneOf(words, path), words, path, 'one text is wanted')
-      return typeof got === 'string' ? got : got.value
+      const result = toTextPart(evaluateSingle(words, path), words, path, 'one text is wanted')
+      return typeof result === 'string' ? result : result.value
     }
     const parts = piecesOf(words, path).map(piece => {
       if (typeof piece === 'string') return piece
       const { expression } = piece
-      return partOf(evaluate(expression, path), expression, path, 'stands inside a text')
+      return toTextPart(evaluate(expression, path), expression, path, 'stands inside a text')
     })
     if (parts.every(part => typeof part === 'string')) return parts.join('')
     return { join: parts.map(part => (typeof part === 'string' ? part : part.value)) }
   }
   const text = (words: Words, path: Path): string => {
-    const got = value(words, path)
-    if (typeof got === 'string') return got
-    throw visible(path, got)
+    const result = value(words, path)
+    if (typeof result === 'string') return result
+    throw visible(path, result)
   }
   const values = (words: readonly Words[], path: Path): readonly Value[] =>
     words.flatMap((word, i) => {
       const here = [...path, i]
-      const got = isLone(word, here) ? loneOf(word, here) : undefined
+      const result = isLone(word, here) ? evaluateSingle(word, here) : undefined
       const all =
-        got !== undefined && isList(got)
-          ? got.map(one => {
-              const part = partOf(one, word, here, 'texts are wanted')
+        result !== undefined && isList(result)
+          ? result.map(item => {
+              const part = toTextPart(item, word, here, 'texts are wanted')
               return typeof part === 'string' ? part : part.value
             })
           : [value(word, here)]
-      for (const one of all) if (typeof one !== 'string' && !isLater(one)) throw visible(here, one)
+      for (const item of all) if (typeof item !== 'string' && !isLater(item)) throw visible(here, item)
       return all
     })
   return {
@@ -128,15 +128,15 @@ export function readerOf(language: Language, scope: Scope): Reader {
     value,
     values,
     list: (words, path) =>
-      values(words, path).map((one): string => {
-        if (typeof one === 'string') return one
-        throw visible(path, one)
+      values(words, path).map((item): string => {
+        if (typeof item === 'string') return item
+        throw visible(path, item)
       }),
     number(words, path) {
-      const got =
-        typeof words === 'number' ? words : isLone(words, path) ? loneOf(words, path) : text(words, path)
-      const meant = typeof got === 'string' && /^-?\d+$/.test(got) ? Number(got) : got
-      if (typeof meant === 'number' && Number.isInteger(meant)) return meant
+      const result =
+        typeof words === 'number' ? words : isLone(words, path) ? evaluateSingle(words, path) : text(words, path)
+      const parsed = typeof result === 'string' && /^-?\d+$/.test(result) ? Number(result) : result
+      if (typeof parsed === 'number' && Number.isInteger(parsed)) return parsed
       throw new Mistake(
         'RB0905',
         path,
@@ -146,10 +146,10 @@ export function readerOf(language: Language, scope: Scope): Reader {
     },
     plain: (given, path) => {
       if (typeof given !== 'string') return given
-      if (isLone(given, path)) return loneOf(given, path)
-      const got = value(given, path)
-      if (typeof got === 'string') return got
-      if (isLater(got)) throw visible(path, got)
+      if (isLone(given, path)) return evaluateSingle(given, path)
+      const result = value(given, path)
+      if (typeof result === 'string') return result
+      if (isLater(result)) throw visible(path, result)
       throw new Mistake(
         'RB0906',
         path,
@@ -158,8 +158,8 @@ export function readerOf(language: Language, scope: Scope): Reader {
       )
     },
     condition(source, path) {
-      const got = at(path, () => language.evaluate(source, scope))
-      if (typeof got === 'boolean') return got
+      const result = at(path, () => language.evaluate(source, scope))
+      if (typeof result === 'boolean') return result
       throw new Mistake('RB0904', path, `'${shown(source)}' is no condition: it gives neither true nor false`)
     },
     later: (source, path) => at(path, () => language.later(source, scope)),
@@ -182,16 +182,15 @@ function visible(path: Path, value: Value): Mistake {
   )
 }
 
-/** True when the text is one expression and nothing else. */
-export function isLone(words: Words, path: Path): boolean {
-  const [only, ...more] = words.startsWith('${{') ? piecesOf(words, path) : ['']
-  return more.length === 0 && typeof only === 'object'
+export function isLone(text: Words, path: Path): boolean {
+  const [first, ...rest] = text.startsWith('${{') ? piecesOf(text, path) : ['']
+  return rest.length === 0 && typeof first === 'object'
 }
 
-/** Mistakes of expressions do not know where they stand. */
-export function at<T>(path: Path, act: () => T): T {
+/** Runs `compute`, and adds `path` to any StepError that has no path yet. */
+export function at<T>(path: Path, compute: () => T): T {
   try {
-    return act()
+    return compute()
   } catch (error) {
     if (error instanceof Mistake && error.path.length === 0)
       throw new Mistake(error.code, path, error.message, error.help, error.where)

@@ -4,11 +4,11 @@ import { PassThrough, type Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import type { ReadEntry } from 'tar'
 
-/** The sha256 of a file, read piece by piece. @throws what reading a file throws */
+/** Returns the sha256 of a file, read as a stream. */
 export async function digestOf(path: string): Promise<string> {
   const hash = createHash('sha256')
-  for await (const piece of createReadStream(path, { highWaterMark: 1024 * 1024 }) as AsyncIterable<Buffer>)
-    hash.update(piece)
+  for await (const chunk of createReadStream(path, { highWaterMark: 1024 * 1024 }) as AsyncIterable<Buffer>)
+    hash.update(chunk)
   return hash.digest('hex')
 }
 
@@ -46,7 +46,7 @@ export async function imagesIn(path: string): Promise<SavedImages | undefined> {
     const items = JSON.parse((await manifest).toString()) as readonly {
       readonly RepoTags?: readonly string[] | null
     }[]
-    return { names: items.flatMap(one => one.RepoTags ?? []), unpackedBytes }
+    return { names: items.flatMap(item => item.RepoTags ?? []), unpackedBytes }
   } catch {
     return undefined
   }
@@ -62,9 +62,9 @@ async function measureEntry(entry: ReadEntry): Promise<number> {
   }
   let bytes = entry.size
   try {
-    for await (const piece of stream.pipe(createGunzip()) as AsyncIterable<Buffer>) bytes += piece.length
+    for await (const chunk of stream.pipe(createGunzip()) as AsyncIterable<Buffer>) bytes += chunk.length
   } finally {
-    // The parser waits for the rest of a damaged layer.
+    // Drain the stream, or the tar parser would wait forever for the rest of a damaged layer.
     stream.unpipe().resume()
   }
   return bytes

@@ -28,9 +28,9 @@ type Archive = BundleList['archives'][number]
 type Package = BundleList['packages'][number]
 
 /**
- * Makes the folder hold the images of these releases, and lists all that is in it with its digest. Archives that lie there already are taken
- * as they are, the vendor's own too; the others are pulled and saved by the engine of this machine.
- * @throws Quit when one cannot be had
+ * Fills a folder with the image archives of the releases, and writes a list of its files with their digests. Existing archives,
+ * including the vendor's, are reused. Missing ones are pulled with the local Docker Engine.
+ * @throws Quit if an archive cannot be fetched
  */
 export async function makeBundle(
   folder: string,
@@ -39,11 +39,11 @@ export async function makeBundle(
   io: Pick<Io, 'err'>,
 ): Promise<BundleList> {
   mkdirSync(folder, { recursive: true })
-  const before = listAt(folder)
+  const previousList = listAt(folder)
   const archives: Archive[] = []
-  const lying = archivesLying(folder, before)
+  const findArchive = archivesLying(folder, previousList)
   for (const release of releases) {
-    const found = await lying(release)
+    const found = await findArchive(release)
     if (found) archives.push(found)
     else {
       const file = `${release.product}_images_${release.version}.tar.gz`
@@ -54,11 +54,11 @@ export async function makeBundle(
     const last = archives.at(-1)
     if (last) io.err(`${last.file}: ${sizeText(last.bytes)}, sha256 ${last.sha256.slice(0, 12)}\n`)
   }
-  const engines = [docker.version, ...(docker.through ?? []).map(one => one.version)]
+  const engines = [docker.version, ...(docker.through ?? []).map(hop => hop.version)]
   const packages = (await Promise.all(engines.map(engine => packagesOf(folder, engine)))).flat()
-  // What is there for other playbooks stays listed.
-  const isNew = (one: Archive): boolean => !archives.some(({ file }) => file === one.file)
-  const others = (before?.archives ?? []).filter(one => isNew(one) && existsSync(join(folder, one.file)))
+  // Keep the entries of archives that other playbooks use.
+  const isUnlisted = (archive: Archive): boolean => !archives.some(({ file }) => file === archive.file)
+  const others = (previousList?.archives ?? []).filter(archive => isUnlisted(archive) && existsSync(join(folder, archive.file)))
   const list: BundleList = {
     format: 'runbook.bundle/1',
     archives: [...archives, ...others].sort((a, b) => (a.file < b.file ? -1 : 1)),
@@ -75,17 +75,17 @@ function listAt(folder: string): BundleList | undefined {
   return existsSync(path) ? listIn(readFileSync(path, 'utf8')) : undefined
 }
 
-/** Looks for a release among the archives that lie in the folder, whatever they are called. Each is read once. @throws Quit for a damaged one */
+/** Returns a function that finds a release among the folder's archives by content. That function throws Quit for a damaged archive. */
 function archivesLying(
   folder: string,
-  before: BundleList | undefined,
+  previousList: BundleList | undefined,
 ): (release: Release) => Promise<Archive | undefined> {
   const files = readdirSync(folder).filter(name => /\.(tar|tar\.gz|tgz)$/.test(name))
-  const seen = new Map<string, SavedImages>()
+  const imagesByFile = new Map<string, SavedImages>()
   return async release => {
     const { product, version } = release
-    const known = before?.archives.find(one => one.product === product && one.version === version)
-    // Earlier versions did not unpack compressed layers, and listed about the size of the archive itself.
+    const known = previousList?.archives.find(archive => archive.product === product && archive.version === version)
+    // Earlier versions of runbook listed roughly the compressed size as `unpackedBytes`. Measure such archives again.
     const isMeasured = known !== undefined && known.unpackedBytes > 1.1 * known.bytes
     if (
       isMeasured &&
@@ -94,23 +94,22 @@ function archivesLying(
     )
       return known
     for (const file of files) {
-      const saved = seen.get(file) ?? (await imagesIn(join(folder, file)))
+      const saved = imagesByFile.get(file) ?? (await imagesIn(join(folder, file)))
       if (!saved)
         throw new Quit(
           'refused',
           `${join(folder, file)} is damaged, or no archive of images`,
           'delete it and run this again; what is missing is then pulled',
         )
-      seen.set(file, saved)
+      imagesByFile.set(file, saved)
       if (imageOf(release, saved) !== undefined) return listed(release, folder, file, saved)
     }
     return undefined
   }
 }
 
-/** The bootstrapper of a release, as an archive names it. */
-function imageOf({ product, version }: Release, { names: all }: SavedImages): string | undefined {
-  return all.find(name => name.endsWith(`/${product}:${version}`))
+function imageOf({ product, version }: Release, { names: imageNames }: SavedImages): string | undefined {
+  return imageNames.find(name => name.endsWith(`/${product}:${version}`))
 }
 
 async function listed(release: Release, folder: string, file: string, known?: SavedImages): Promise<Archive> {
@@ -123,20 +122,20 @@ async function listed(release: Release, folder: string, file: string, known?: Sa
   return { file, product, version, image, sha256, bytes, unpackedBytes: saved.unpackedBytes }
 }
 
-/** Packages that somebody has put into `engine-VERSION`. */
+/** Lists the packages that the user has put into the folder `engine-VERSION`. */
 async function packagesOf(folder: string, engine: string): Promise<readonly Package[]> {
-  const own = `engine-${engine}`
-  if (!existsSync(join(folder, own))) return []
-  const files = readdirSync(join(folder, own)).filter(name => /\.(deb|rpm)$/.test(name))
+  const subfolder = `engine-${engine}`
+  if (!existsSync(join(folder, subfolder))) return []
+  const files = readdirSync(join(folder, subfolder)).filter(name => /\.(deb|rpm)$/.test(name))
   return Promise.all(
     files.sort().map(async name => {
-      const path = join(folder, own, name)
-      return { file: `${own}/${name}`, engine, sha256: await digestOf(path), bytes: statSync(path).size }
+      const path = join(folder, subfolder, name)
+      return { file: `${subfolder}/${name}`, engine, sha256: await digestOf(path), bytes: statSync(path).size }
     }),
   )
 }
 
-/** Pulls all images of a release as hosts do, and saves them. The file appears whole or not at all. */
+/** Pulls all images of a release and saves them to `path` atomically. */
 async function fetch(
   release: Release,
   ucp: UcpSpec | undefined,
@@ -144,13 +143,13 @@ async function fetch(
   io: Pick<Io, 'err'>,
 ): Promise<void> {
   const list = listCommand(release, ucp)
-  const tell = (line: string): void => {
+  const printLine = (line: string): void => {
     io.err(`  ${line}\n`)
   }
   await local(
     release,
     ['sh', '-c', pullScript, 'runbook-images-pull', release.image, release.mirror ?? '', ...list],
-    tell,
+    printLine,
   )
   const found: string[] = []
   await local(release, list, line => found.push(line.trim()))
@@ -165,29 +164,29 @@ async function fetch(
   renameSync(`${path}.part`, path)
 }
 
-/** Runs a command on this machine. @throws Quit when it fails */
+/** Runs a command on the controller. @throws Quit if it fails */
 async function local(
   release: Release,
-  [program = '', ...words]: readonly string[],
-  line: (text: string) => void,
+  [program = '', ...args]: readonly string[],
+  onLine: (text: string) => void,
 ): Promise<void> {
-  const child = spawn(program, words, { stdio: ['ignore', 'pipe', 'pipe'] })
-  const last: string[] = []
-  createInterface({ input: child.stdout }).on('line', line)
-  createInterface({ input: child.stderr }).on('line', text => last.push(text))
+  const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] })
+  const errorLines: string[] = []
+  createInterface({ input: child.stdout }).on('line', onLine)
+  createInterface({ input: child.stderr }).on('line', text => errorLines.push(text))
   const code = await new Promise<number | null>(resolve => {
     child.once('error', () => {
       resolve(127)
     })
     child.once('close', resolve)
   })
-  if (code !== 0) throw failed(release, last.slice(-3).join('; ') || `exit code ${String(code)}`)
+  if (code !== 0) throw failed(release, errorLines.slice(-3).join('; ') || `exit code ${String(code)}`)
 }
 
-function failed({ product, version }: Release, why: string): Quit {
+function failed({ product, version }: Release, reason: string): Quit {
   return new Quit(
     'failed',
-    `the images of ${names[product]} ${version} could not be fetched: ${why}`,
+    `the images of ${names[product]} ${version} could not be fetched: ${reason}`,
     `this needs a Docker Engine that reaches the registry; or put the vendor's archive into the folder as ${product}_images_${version}.tar.gz, and run this again`,
   )
 }

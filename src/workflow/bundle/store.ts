@@ -16,65 +16,65 @@ import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { thisProcess } from '../terminal/thisProcess.ts'
 
-/** Brings files that the folder lacks, each whole or not at all. @throws Quit that names what cannot be had */
+/** Downloads the bundle files that are missing locally, each atomically. @throws Quit if a file is unavailable or damaged */
 export async function fetchMissing(
   files: readonly BundledFile[],
   bundle: BundleSpec,
   folder: string,
   io: Pick<Io, 'err' | 'env'>,
 ): Promise<void> {
-  const missing = files.filter(one => !existsSync(resolve(folder, one.file)))
+  const missing = files.filter(entry => !existsSync(resolve(folder, entry.file)))
   if (!bundle.store || missing.length === 0) return
-  const place = showStore(bundle.store)
+  const location = showStore(bundle.store)
   const store = await open(bundle.store, folder, io)
   for (const { file, sha256, bytes } of missing) {
-    io.err(`${file}: fetching ${sizeText(bytes)} from ${place}\n`)
+    io.err(`${file}: fetching ${sizeText(bytes)} from ${location}\n`)
     const path = resolve(folder, file)
-    const part = `${path}.${String(thisProcess().pid)}.part`
+    const tempPath = `${path}.${String(thisProcess().pid)}.part`
     mkdirSync(dirname(path), { recursive: true })
     const hash = createHash('sha256')
-    const hashed = async function* (from: Bytes): Bytes {
-      for await (const piece of from) {
-        hash.update(piece)
-        yield piece
+    const hashChunks = async function* (from: Bytes): Bytes {
+      for await (const chunk of from) {
+        hash.update(chunk)
+        yield chunk
       }
     }
     try {
       const name = file.slice(bundle.folder.replace(/\/+$/, '').length + 1)
-      await orQuit(pipeline(store.get(name), hashed, createWriteStream(part)))
-      const seen = hash.digest('hex')
-      if (seen !== sha256)
+      await orQuit(pipeline(store.get(name), hashChunks, createWriteStream(tempPath)))
+      const actualDigest = hash.digest('hex')
+      if (actualDigest !== sha256)
         throw new Quit(
           'refused',
-          `${name} in ${place} is damaged, or another one: its sha256 is ${seen.slice(0, 12)}, and ${sha256.slice(0, 12)} is listed`,
+          `${name} in ${location} is damaged, or another one: its sha256 is ${actualDigest.slice(0, 12)}, and ${sha256.slice(0, 12)} is listed`,
           `run \`runbook bundle\` again where there is internet, and bring its ${BUNDLE_LIST} here; nothing was changed`,
         )
-      renameSync(part, path)
+      renameSync(tempPath, path)
     } finally {
-      rmSync(part, { force: true })
+      rmSync(tempPath, { force: true })
     }
   }
 }
 
 /**
- * Opens the bucket before anything is made for it, as its keys may be wrong. What it answers puts the files of a folder there, those that the bucket lacks,
- * and then their list. @throws Quit
+ * Opens the bucket early, so that wrong credentials fail before the bundle is built. Returns a function that uploads the
+ * missing files and then the list. @throws Quit
  */
 export async function openBucket(
   address: StoreAddress,
   folder: string,
   io: Pick<Io, 'err' | 'env'>,
 ): Promise<(files: readonly Omit<BundledFile, 'wrong'>[], from: string) => Promise<void>> {
-  const place = showStore(address)
+  const location = showStore(address)
   const store = await open(address, folder, io)
-  const kept = listIn((await orQuit(store.text(BUNDLE_LIST))) ?? '')
-  const there = new Map(
-    [...(kept?.archives ?? []), ...(kept?.packages ?? [])].map(one => [one.file, one.sha256]),
+  const remoteList = listIn((await orQuit(store.text(BUNDLE_LIST))) ?? '')
+  const remoteDigests = new Map(
+    [...(remoteList?.archives ?? []), ...(remoteList?.packages ?? [])].map(entry => [entry.file, entry.sha256]),
   )
   return async (files, from) => {
     for (const { file, sha256, bytes } of files) {
-      if (there.get(file) === sha256) continue
-      io.err(`${file}: putting ${sizeText(bytes)} into ${place}\n`)
+      if (remoteDigests.get(file) === sha256) continue
+      io.err(`${file}: putting ${sizeText(bytes)} into ${location}\n`)
       await orQuit(store.put(file, createReadStream(join(from, file)), () => bytes))
     }
     await orQuit(store.put(BUNDLE_LIST, createReadStream(join(from, BUNDLE_LIST))))

@@ -9,9 +9,8 @@ import type { Io } from '../terminal/io.ts'
 import { digestOf } from './archive.ts'
 
 /**
- * Reads every file of the bundle that the plan will send, before any host is changed: hosts would refuse a damaged one too, but only when
- * others have been changed already. What the folder lacks is brought from the bundle's store first.
- * @throws Quit that names what is damaged
+ * Verifies the digest of every bundle file that the plan will upload, before any host is changed. Missing files are first
+ * fetched from the bundle's store. @throws Quit if a file is damaged
  */
 export async function requireWhole(
   { topology, folder, file }: ValidPlaybook,
@@ -20,26 +19,26 @@ export async function requireWhole(
 ): Promise<void> {
   const { bundle } = topology
   if (!bundle) return
-  const held = new Set(outlooks.filter(one => one.will === 'hold').map(one => one.step))
+  const held = new Set(outlooks.filter(forecast => forecast.will === 'hold').map(entry => entry.step))
   const sent = new Set(
     plan.steps
       .filter(step => !held.has(step.id))
       .flatMap(step => step.run.flatMap(op => ('send' in op ? [op.send] : []))),
   )
-  const files: readonly BundledFile[] = [...bundle.archives, ...bundle.packages].filter(one =>
-    sent.has(one.file),
+  const files: readonly BundledFile[] = [...bundle.archives, ...bundle.packages].filter(entry =>
+    sent.has(entry.file),
   )
   if (files.length === 0) return
   if (bundle.store) await (await import('./store.ts')).fetchMissing(files, bundle, folder, io)
-  const bytes = files.reduce((sum, one) => sum + one.bytes, 0)
+  const bytes = files.reduce((sum, entry) => sum + entry.bytes, 0)
   io.err(`reading ${sizeText(bytes)} of ${bundle.folder} to see that nothing is damaged\n`)
   const damaged: string[] = []
-  for (const one of files) {
-    const sha256 = await digestOf(resolve(folder, one.file)).catch(() => undefined)
-    if (sha256 === undefined) damaged.push(`${one.file} cannot be read`)
-    else if (sha256 !== one.sha256)
+  for (const entry of files) {
+    const sha256 = await digestOf(resolve(folder, entry.file)).catch(() => undefined)
+    if (sha256 === undefined) damaged.push(`${entry.file} cannot be read`)
+    else if (sha256 !== entry.sha256)
       damaged.push(
-        `${one.file} is damaged: its sha256 is ${sha256.slice(0, 12)}, and ${one.sha256.slice(0, 12)} is listed`,
+        `${entry.file} is damaged: its sha256 is ${sha256.slice(0, 12)}, and ${entry.sha256.slice(0, 12)} is listed`,
       )
   }
   if (damaged.length === 0) return
