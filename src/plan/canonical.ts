@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { getOrCompute } from './cached.ts'
 import type { Digest, Json, Plan } from './step.ts'
 
 /**
@@ -36,7 +37,5 @@ const digests = new WeakMap<Plan, Digest>()
 
 /** Returns the digest of a plan. Cached, because plans are immutable and a rehearsal needs the digest thousands of times. */
 export function planDigest(plan: Plan): Digest {
-  const result = digests.get(plan) ?? digest(plan)
-  digests.set(plan, result)
-  return result
+  return getOrCompute(digests, plan, () => digest(plan))
 }

@@ -14,7 +14,9 @@ export function matches(wanted: Json, actual: Json | undefined): boolean {
   if (isObject(wanted)) {
     return (
       isObject(actual) &&
-      Object.entries(wanted).every(([key, value]) => Object.hasOwn(actual, key) && matches(value, actual[key]))
+      Object.entries(wanted).every(
+        ([key, value]) => Object.hasOwn(actual, key) && matches(value, actual[key]),
+      )
     )
   }
   return wanted === actual

@@ -49,7 +49,9 @@ export function isSame(planDifference: PlanDifference): boolean {
 
 function changedStep(oldStep: Step, step: Step): ChangedStep {
   const [oldMembers, newMembers] = [members(oldStep), members(step)]
-  const names = [...new Set([...oldMembers.keys(), ...newMembers.keys()])].filter(name => oldMembers.get(name) !== newMembers.get(name)).sort()
+  const names = [...new Set([...oldMembers.keys(), ...newMembers.keys()])]
+    .filter(name => oldMembers.get(name) !== newMembers.get(name))
+    .sort()
   const [before, after] = [oldStep.run.map(shown), step.run.map(shown)]
   return {
     step: step.id,
@@ -72,7 +74,8 @@ function members(step: Step): ReadonlyMap<string, string> {
 }
 
 function inputs(before: Plan, after: Plan): readonly string[] {
-  const order = (plan: Plan): string => canonical(plan.steps.map(step => step.id).filter(id => sharedIds.has(id)))
+  const order = (plan: Plan): string =>
+    canonical(plan.steps.map(step => step.id).filter(id => sharedIds.has(id)))
   const ids = new Set(before.steps.map(step => step.id))
   const sharedIds = new Set(after.steps.map(step => step.id).filter(id => ids.has(id)))
   return [

@@ -1,3 +1,4 @@
+import { getOrCompute } from './cached.ts'
 import type { Command, FactRef, HostName, Json } from './step.ts'
 import { canonical } from './canonical.ts'
 import type { ShellCheck } from './shellCheck.ts'
@@ -11,7 +12,7 @@ export interface Exit {
   readonly timedOut?: true
   /** The user aborted the command and its process group was killed. `code` is undefined. */
   readonly aborted?: true
-  /** The command had already finished at the first poll, so it may have finished before this run attached. */
+  /** The command was already aborted at the first poll, so the abort may date from an earlier run. */
   readonly atOnce?: true
   /** The command was still running, long past its timeout, when runbook gave up. `code` is undefined. */
   readonly atWork?: true
@@ -80,9 +81,5 @@ const known = new WeakMap<object, string>()
 
 function canonicalArgs(args: Json): string {
   if (typeof args !== 'object' || args === null) return canonical(args)
-  const before = known.get(args)
-  if (before !== undefined) return before
-  const text = canonical(args)
-  known.set(args, text)
-  return text
+  return getOrCompute(known, args, () => canonical(args))
 }

@@ -47,7 +47,8 @@ export function goOn(
       continue
     }
     postponed.add(step.id)
-    if (!isBlocked && isPlaybookStep && workOnOtherHosts.has(workOf(step))) bypassed.set(step.id, dependencies)
+    if (!isBlocked && isPlaybookStep && workOnOtherHosts.has(workOf(step)))
+      bypassed.set(step.id, dependencies)
   }
   return continuable
 }

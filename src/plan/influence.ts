@@ -64,7 +64,10 @@ function changesSetting(
   if (member(check.args, 'port') !== undefined || member(check.args, 'url') !== undefined)
     return touches?.programs !== undefined
   const subject = subjectOf(check)
-  if (subject !== undefined && step.goal.some(goalCheck => goalCheck.fact === check.fact && subjectOf(goalCheck) === subject))
+  if (
+    subject !== undefined &&
+    step.goal.some(goalCheck => goalCheck.fact === check.fact && subjectOf(goalCheck) === subject)
+  )
     return true
   if (subject !== undefined && mentions(text, subject)) return true
   // A setting can also change through the files that store it, which its step lists in `touches`.

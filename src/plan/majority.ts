@@ -15,7 +15,7 @@ export const majorityPages: readonly RulePage[] = [
     severity: 'error',
     title: 'A step would cost a group its majority',
     acceptable: true,
-    why: 'A member is already down, and while this step runs there would be no majority: the group stops serving, and what is written to it at that moment can be lost. (A complete group of one or two cannot be changed in any other way, so there the plan only prints the margin.)',
+    why: 'One member of the cluster is already down, and this step would take down another, leaving no majority. The cluster would stop serving, and writes at that moment could be lost. (A healthy cluster of one or two members cannot be changed any other way, so for those the plan only shows the margin.)',
     fix: 'Bring the member back first. If that is impossible, accept this finding with your reason (`accept: [{code: RB0868, reason: …}]`). The step then runs alone, and the plan, the journal and the report give the reason.',
   },
 ]

@@ -39,7 +39,10 @@ export function owedAfterwards(
   const [run, depend] = [notesLeftBy('run'), notesLeftBy('depend')]
   const isSure = ({ owed, since }: Follower): boolean => since !== undefined || run.has(owed)
   const followers = only?.follow ?? []
-  return { sure: followers.filter(isSure), may: followers.filter(follower => !isSure(follower) && depend.has(follower.owed)) }
+  return {
+    sure: followers.filter(isSure),
+    may: followers.filter(follower => !isSure(follower) && depend.has(follower.owed)),
+  }
 }
 
 function stepOf(args: unknown): string {

@@ -1,3 +1,4 @@
+import { getOrCompute } from './cached.ts'
 import { canonical } from './canonical.ts'
 import { contradicts, holds } from './check.ts'
 import { type Effects, effectsOf, isOwn } from './effects.ts'
@@ -113,11 +114,8 @@ class Influences {
   }
 
   add(step: Step, isActive: boolean): void {
-    for (const [host, effects] of isActive ? effectsOf(step) : []) {
-      const before = this.#effects.get(host)
-      if (before) before.push(effects)
-      else this.#effects.set(host, [effects])
-    }
+    for (const [host, effects] of isActive ? effectsOf(step) : [])
+      getOrCompute(this.#effects, host, () => []).push(effects)
     // A step's goal is verified when it finishes, even if the step had nothing to do.
     for (const check of step.goal)
       this.#settled.set(factKey(check), this.#effects.get(check.host)?.length ?? 0)
@@ -149,11 +147,17 @@ class Leavings {
 }
 
 /** Returns the earlier steps that may meet this step's unmet checks as a side effect, according to `mayFollow`. */
-function causes({ mayFollow }: Step, unmet: readonly Check[], activeSteps: readonly Step[]): readonly StepId[] {
+function causes(
+  { mayFollow }: Step,
+  unmet: readonly Check[],
+  activeSteps: readonly Step[],
+): readonly StepId[] {
   if (mayFollow === undefined) return []
   const followingChecks = new Set(mayFollow.checks.map(words))
   if (!unmet.every(check => followingChecks.has(words(check)))) return []
-  return activeSteps.filter(step => places(step).some(host => mayFollow.hosts.includes(host))).map(step => step.id)
+  return activeSteps
+    .filter(step => places(step).some(host => mayFollow.hosts.includes(host)))
+    .map(step => step.id)
 }
 
 function words(check: Check): string {
@@ -180,7 +184,10 @@ function spared(
 }
 
 /** A step certainly runs only if both its goal and its `onlyFor` say so. */
-function lesser(goalForecast: ReturnType<typeof outlook>, needed: Outlook['will']): ReturnType<typeof outlook> {
+function lesser(
+  goalForecast: ReturnType<typeof outlook>,
+  needed: Outlook['will'],
+): ReturnType<typeof outlook> {
   if (needed === 'run' || goalForecast.will === 'hold') return goalForecast
   return { ...goalForecast, will: needed }
 }

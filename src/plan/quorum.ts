@@ -26,7 +26,11 @@ export function tally(quorum: Quorum, facts: Facts, guessed = NONE): Margin {
     const key = factKey(voter.member)
     const membership = facts.get(key)
     const isKnown = membership !== undefined
-    if (guessed.has(key) ? contradicts(voter.member.is, membership) : isKnown && !matches(voter.member.is, membership))
+    if (
+      guessed.has(key)
+        ? contradicts(voter.member.is, membership)
+        : isKnown && !matches(voter.member.is, membership)
+    )
       continue
     members += 1
     if (isKnown && holds(voter.up, facts)) up += 1

@@ -33,7 +33,9 @@ export function isClean({ stuck, diverged, wrong }: Rehearsed): boolean {
 /** Returns a summary such as 'rehearsed on the twin from bare hosts: 400 of 1685 failures injected (seed 1), 0 stuck'. */
 export function rehearsedWords(result: Rehearsed): string {
   const failureCount =
-    result.seed === undefined ? `${result.injected} failures` : `${result.injected} of ${result.faults} failures`
+    result.seed === undefined
+      ? `${result.injected} failures`
+      : `${result.injected} of ${result.faults} failures`
   return [
     `rehearsed on the twin from ${result.from}: ${failureCount} injected${result.seed === undefined ? '' : ` (seed ${result.seed})`}`,
     ...(result.pairs === undefined ? [] : [`${result.pairs} pairs as well`]),

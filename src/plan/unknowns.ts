@@ -37,7 +37,9 @@ export function unknowns(plan: Plan, outlooks: readonly Outlook[]): readonly Unk
       if (alreadyAvailable.has(key)) continue
       const known = found.get(key)
       const lastProducer = step.knownAfter?.findLast(id => !held.has(id))
-      const source = known ?? (lastProducer === undefined ? producers.of(ref, step) : { step: lastProducer, when: 'after' })
+      const source =
+        known ??
+        (lastProducer === undefined ? producers.of(ref, step) : { step: lastProducer, when: 'after' })
       if (source === undefined) {
         alreadyAvailable.add(key)
         continue

@@ -9,14 +9,14 @@ export const withoutPages: readonly RulePage[] = [
     code: 'RB0860',
     severity: 'warning',
     title: 'Hosts are left out',
-    why: 'Either somebody chose to go on without these hosts (`--without`) or with others alone (`--only`), or they did not answer and a backup takes nothing from them. They are not contacted, locked or changed, and no step that needs them is begun. They still count as members of their groups, as ones that are down. The plan, the journal and the report name them.',
+    why: 'These hosts were excluded with `--without` or `--only`, or they are unreachable and not needed for a backup. They are not contacted, locked or changed, and steps that need them are skipped. For majorities they count as members that are down. The plan, the journal and the report name them.',
     fix: 'When they are back, run the same command without `--without` or `--only`: it does the rest.',
   },
   {
     code: 'RB0861',
     severity: 'error',
     title: 'Without these hosts a group could lose its majority',
-    why: 'Even if every other member is up, there would be no majority, and the plan would still change the group. A group without a majority stops serving, and changing it at that moment can lose its data.',
+    why: 'Without the excluded hosts, the group has no majority even if all other members are up, and the plan would still change it. A group without a majority stops serving, and changing it at that moment can lose its data.',
     fix: 'Bring back enough of the hosts, or first remove those that are gone for good from the playbook (`absent:`), in a plan of its own.',
   },
 ]
@@ -58,13 +58,16 @@ export function goWithout(plan: Plan, excluded: readonly HostName[], facts: Fact
   /** True if a step whose goal is met can be dropped, because checking it again would need an excluded host. */
   const needsNoRecheck = (step: Step): boolean =>
     excluded.includes(step.host) ||
-    (only !== undefined && !isOfPlaybook(step) && (excludedForProducts.includes(step.host) || step.during.length > 0))
+    (only !== undefined &&
+      !isOfPlaybook(step) &&
+      (excludedForProducts.includes(step.host) || step.during.length > 0))
   const isMet = (step: Step): boolean => step.goal.length > 0 && step.goal.every(check => holds(check, facts))
   const reasons = new Map(plan.steps.map(step => [step.id, isMet(step) ? undefined : needs(step)]))
   /** Number of steps with each id prefix that need no excluded host. */
   const runnableCounts = new Map<string, number>()
   for (const step of plan.steps)
-    if (reasons.get(step.id) === undefined) runnableCounts.set(stem(step), (runnableCounts.get(stem(step)) ?? 0) + 1)
+    if (reasons.get(step.id) === undefined)
+      runnableCounts.set(stem(step), (runnableCounts.get(stem(step)) ?? 0) + 1)
   const left = new Map<StepId, string>()
   /** Steps that their dependents bypass, mapped to the dependencies that replace them. */
   const bypassed = new Map<StepId, readonly StepId[]>()
@@ -141,7 +144,9 @@ export function needing(plan: Plan, excluded: readonly HostName[]): (step: Step)
   return step => {
     const host = [step.host, ...hostsOfOps(step)].find(name => excluded.includes(name))
     if (host !== undefined) return `runs on ${host}`
-    const check = [...step.requires, ...step.goal, ...awaited(step)].find(candidate => speaksOf(candidate, names))
+    const check = [...step.requires, ...step.goal, ...awaited(step)].find(candidate =>
+      speaksOf(candidate, names),
+    )
     if (check !== undefined) return `asks about ${nameIn(check, names) ?? ''} (${check.fact})`
     return undefined
   }
@@ -166,14 +171,20 @@ function aliases({ voters }: Quorum, excluded: readonly HostName[]): readonly st
     )
 }
 
-function danger(quorum: Quorum, steps: readonly Step[], excluded: readonly HostName[]): readonly Endangered[] {
+function danger(
+  quorum: Quorum,
+  steps: readonly Step[],
+  excluded: readonly HostName[],
+): readonly Endangered[] {
   const voters = quorum.voters.length
   const up = quorum.voters.filter(
     ({ member, up: check }) => !excluded.includes(member.host) && !excluded.includes(check.host),
   ).length
   if (up === voters || up >= Math.floor(voters / 2) + 1) return []
   const keys = new Set(quorum.voters.flatMap(({ member, up: check }) => [factKey(member), factKey(check)]))
-  const step = steps.find(candidate => [...candidate.goal, ...candidate.during].some(check => keys.has(factKey(check))))
+  const step = steps.find(candidate =>
+    [...candidate.goal, ...candidate.during].some(check => keys.has(factKey(check))),
+  )
   return step === undefined ? [] : [{ quorum: quorum.name, up, voters, step: step.id }]
 }
 

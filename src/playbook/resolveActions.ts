@@ -1,3 +1,4 @@
+import { ACTION_KINDS, type ActionKind } from '../plan/actionKinds.ts'
 import type { TreeEntry } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { OwnStep } from './schema.gen.ts'
@@ -21,68 +22,63 @@ export interface FilesBeside {
 /** Step actions written as maps, excluding those given as a single `${{ … }}` expression. */
 export type Actions = { readonly [Key in keyof OwnStep]: Exclude<OwnStep[Key], string> }
 
-/** Every action that is written, with its defaults. */
-export function actionsOf(
-  step: Partial<Actions>,
-  path: Path,
-  { text, copy, like, lineEnds }: FilesBeside,
-): readonly ActionSpec[] {
-  const actions: ActionSpec[] = []
-  const { command, file, template, line, package: packages, service, user, group, mount, sysctl } = step
-  const { reboot, waitFor, pause } = step
-  const { download, system, cron, git, packageSource } = step
-  if (command !== undefined) actions.push({ timeoutSeconds: 600, ...command, kind: 'command' })
-  if (file !== undefined) {
-    const { source, prune: _, ...rest } = file
-    const at = [...path, 'file', 'source']
+type ActionResolvers = {
+  readonly [Kind in ActionKind]: (
+    keys: NonNullable<Actions[Kind]>,
+    path: Path,
+    files: FilesBeside,
+  ) => Omit<Extract<ActionSpec, { kind: Kind }>, 'kind'>
+}
+
+/** Applies the defaults of each kind of action, and pins the local files that the action names. */
+const RESOLVERS: ActionResolvers = {
+  command: keys => ({ timeoutSeconds: 600, ...keys }),
+  file({ source, prune: _, ...rest }, path, { copy, like, lineEnds }) {
+    const at = [...path, 'source']
     const sourceOf = source?.includes('${{') === true ? like(source, at) : undefined
     const pinned = source === undefined || sourceOf !== undefined ? undefined : copy(source, at)
-    // Only check executable files, since other files may be meant for Windows clients.
-    const isRun = (words: string): boolean =>
-      words.startsWith('#!') || /[1357]/.test(rest.mode?.slice(-3) ?? '')
-    if (source !== undefined && pinned !== undefined) lineEnds(source, at, isRun)
-    actions.push({
-      state: 'file',
-      ...rest,
-      ...(pinned !== undefined && { source: pinned }),
-      ...(sourceOf !== undefined && { sourceOf }),
-      kind: 'file',
-    })
+    // Check line ends only in executables. Other files may be meant for Windows clients.
+    const isExecutable = (text: string): boolean =>
+      text.startsWith('#!') || /[1357]/.test(rest.mode?.slice(-3) ?? '')
+    if (source !== undefined && pinned !== undefined) lineEnds(source, at, isExecutable)
+    return { state: 'file', ...rest, ...(pinned && { source: pinned }), ...(sourceOf && { sourceOf }) }
+  },
+  template(keys, path, files) {
+    const { pinned, text } = files.text(keys.source, [...path, 'source'])
+    files.lineEnds(keys.source, [...path, 'source'], () => true)
+    return { variables: {}, ...keys, source: pinned, text }
+  },
+  line: keys => ({ state: 'present', create: false, ...keys }),
+  download: keys => keys,
+  system: keys => keys,
+  cron: keys => ({ state: 'present', user: 'root', ...keys }),
+  git: keys => keys,
+  packageSource({ key, ...rest }, path, { text }) {
+    const pinned = key === undefined ? undefined : text(key, [...path, 'key']).pinned
+    return { state: 'present', ...rest, ...(pinned && { key: pinned }) }
+  },
+  package: keys => ({ state: 'present', names: [], ...keys }),
+  service: ({ name, state = 'running', enabled = state !== 'stopped' }) => ({ name, state, enabled }),
+  user: keys => ({ state: 'present', system: false, ...keys }),
+  group: keys => ({ state: 'present', system: false, ...keys }),
+  mount: keys => ({ state: 'mounted', options: 'defaults', ...keys }),
+  sysctl: keys => keys,
+  reboot: keys => ({ withinSeconds: 600, ...keys }),
+  waitFor: ({ http, ...rest }) => ({
+    withinSeconds: 300,
+    ...rest,
+    ...(http !== undefined && { http: { status: 200, insecure: false, ...http } }),
+  }),
+  pause: keys => ({ always: false, ...keys }),
+}
+
+/** Returns the actions that a step has, with their defaults applied. */
+export function actionsOf(step: Partial<Actions>, path: Path, files: FilesBeside): readonly ActionSpec[] {
+  const resolve = <Kind extends ActionKind>(kind: Kind): readonly ActionSpec[] => {
+    const keys = step[kind] as NonNullable<Actions[Kind]> | undefined
+    if (keys === undefined) return []
+    const spec: object = RESOLVERS[kind](keys, [...path, kind], files)
+    return [{ ...spec, kind } as ActionSpec]
   }
-  if (template !== undefined) {
-    const { pinned, text: content } = text(template.source, [...path, 'template', 'source'])
-    lineEnds(template.source, [...path, 'template', 'source'], () => true)
-    actions.push({ variables: {}, ...template, source: pinned, text: content, kind: 'template' })
-  }
-  if (line !== undefined) actions.push({ state: 'present', create: false, ...line, kind: 'line' })
-  if (download !== undefined) actions.push({ ...download, kind: 'download' })
-  if (system !== undefined) actions.push({ ...system, kind: 'system' })
-  if (cron !== undefined) actions.push({ state: 'present', user: 'root', ...cron, kind: 'cron' })
-  if (git !== undefined) actions.push({ ...git, kind: 'git' })
-  if (packageSource !== undefined) {
-    const { key, ...rest } = packageSource
-    const pinned = key === undefined ? undefined : text(key, [...path, 'packageSource', 'key']).pinned
-    actions.push({ state: 'present', ...rest, ...(pinned && { key: pinned }), kind: 'packageSource' })
-  }
-  if (packages !== undefined) actions.push({ state: 'present', names: [], ...packages, kind: 'package' })
-  if (service !== undefined) {
-    const { state = 'running', enabled = state !== 'stopped', name } = service
-    actions.push({ kind: 'service', name, state, enabled })
-  }
-  if (user !== undefined) actions.push({ state: 'present', system: false, ...user, kind: 'user' })
-  if (group !== undefined) actions.push({ state: 'present', system: false, ...group, kind: 'group' })
-  if (mount !== undefined) actions.push({ state: 'mounted', options: 'defaults', ...mount, kind: 'mount' })
-  if (sysctl !== undefined) actions.push({ ...sysctl, kind: 'sysctl' })
-  if (reboot !== undefined) actions.push({ withinSeconds: 600, ...reboot, kind: 'reboot' })
-  if (waitFor !== undefined) {
-    const { http, ...rest } = waitFor
-    actions.push({
-      withinSeconds: 300,
-      ...rest,
-      ...(http !== undefined && { http: { status: 200, insecure: false, ...http } }),
-      kind: 'waitFor',
-    })
-  }
-  if (pause !== undefined) actions.push({ always: false, ...pause, kind: 'pause' })
-  return actions
+  return ACTION_KINDS.flatMap(resolve)
 }

@@ -1,6 +1,6 @@
 import type { Exit, Fact, Facts } from '../../plan/fact.ts'
 import type { KindPage } from '../../plan/kind.ts'
-import type { Change, HostName, Need, Risk, Step, Touches } from '../../plan/step.ts'
+import type { Change, HostName, Need, Op, Risk, Step, Touches, Value } from '../../plan/step.ts'
 import type { Line } from '../../hosts/session.ts'
 import type { Estate, Model } from '../../twin/estate.ts'
 import { member } from '../os/text.ts'
@@ -40,13 +40,13 @@ export interface Action<Spec> extends Pick<KindPage, 'title' | 'does' | 'care'> 
   /** Facts that this kind adds to the shared facts about paths and the operating system. */
   readonly facts?: readonly Fact[]
   /** Builds the step for one host. `at` is the key path for error messages. @throws StepError, UndecidedError */
-  deed(spec: Spec, context: Site, at: Mistake['path']): Deed
+  draft(spec: Spec, context: Site, at: Mistake['path']): Deed
   /** Returns what the step may change on its host, or undefined if it may change anything. */
   touches(draft: Deed): Touches | undefined
   /** True if the step deletes data that nothing restores. Such a step is irreversible. */
   deletesData?(spec: Spec): boolean
   /** Simulates the commands of this kind on a simulated host. */
-  readonly answer?: Model
+  readonly simulate?: Model
 }
 
 /** Returns the distinct `name` or `path` arguments of the checks in a goal. */
@@ -63,4 +63,17 @@ export function scriptOf({
 }: Line): { readonly name: string; readonly words: readonly string[] } | undefined {
   const [program, flag, , name, ...words] = argv
   return program === 'sh' && flag === '-c' && name !== undefined ? { name, words } : undefined
+}
+
+/** Returns the operation `sh -c SCRIPT NAME ARG…`. */
+export function scriptOp(script: string, name: string, args: readonly Value[], timeoutSeconds: number): Op {
+  return { exec: { argv: ['sh', '-c', script, name, ...args] }, timeoutSeconds }
+}
+
+/** Parses the output of a script that prints `same`, `other`, or `none` if its subject does not exist. */
+export function parseComparison({ code, stdout }: Exit): 'same' | 'other' | null | undefined {
+  const output = stdout.trim()
+  if (code !== 0) return undefined
+  if (output === 'none') return null
+  return output === 'same' || output === 'other' ? output : undefined
 }

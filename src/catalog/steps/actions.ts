@@ -1,3 +1,4 @@
+import type { ActionKind } from '../../plan/actionKinds.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { KindPage } from '../../plan/kind.ts'
 import type { ActionSpec } from '../../playbook/steps.ts'
@@ -35,7 +36,7 @@ import { answerWrapped } from './wrappedModel.ts'
 import { waitFor } from './waitFor.ts'
 
 /** The implementation of every step kind, by its key in the playbook. */
-const actions: { readonly [Kind in ActionSpec['kind']]: Action<Extract<ActionSpec, { kind: Kind }>> } = {
+const actions: { readonly [Kind in ActionKind]: Action<Extract<ActionSpec, { kind: Kind }>> } = {
   command,
   file,
   template,
@@ -59,7 +60,7 @@ const actions: { readonly [Kind in ActionSpec['kind']]: Action<Extract<ActionSpe
 /** Builds the draft of a step for one host. @throws StepError, UndecidedError */
 export function deedOf(spec: ActionSpec, context: Site, at: Mistake['path']): Deed {
   const kind: Action<ActionSpec> = actions[spec.kind]
-  const draft = kind.deed(spec, context, at)
+  const draft = kind.draft(spec, context, at)
   const touches = kind.touches(draft)
   return touches === undefined ? draft : { ...draft, touches }
 }
@@ -84,31 +85,31 @@ export const kinds: readonly KindPage[] = [
   }),
   {
     kind: 'steps.barrier',
-    title: 'Let many steps wait for many others',
+    title: 'Wait until a set of steps has finished on all hosts',
     when: 'One of your own steps runs on many hosts, and many steps come before or after it.',
-    does: 'Nothing. It is done as soon as all steps that it needs are, so that the steps after it need only this one. It counts as a step that already holds.',
-    care: 'No host is asked anything for it.',
+    does: 'Runs no command. The step finishes when all its dependencies have, so that later steps can depend on this one step instead of on all of them. Plans count it as already done.',
+    care: 'No host is contacted.',
   },
   {
     kind: 'steps.drain',
-    title: 'Take a host out of a balancer, or put it back',
+    title: 'Take a host out of a load balancer, or put it back',
     when: 'A group has `drain`, and one of its steps runs on the host.',
-    does: 'Drains the server in HAProxy, or runs the command of the playbook. The host comes back after the last step of the group, when HAProxy finds it well.',
+    does: 'Drains the host in HAProxy, or runs the `out` command of the playbook. After the last step of the group, the host is put back and must pass the health check of HAProxy.',
     care: 'A host that failed stays out until `resume` has done the rest, and so does one that somebody had taken out before.',
   },
   {
     kind: 'steps.forget',
-    title: 'Forget what no step does any more',
-    when: 'A step with `onChange` was renamed or deleted while it was owed.',
-    does: 'Removes the note on the host that says so (RB0918).',
-    care: 'What was owed is not done: restart the service yourself if it is to take over what has changed.',
+    title: 'Discard the pending action of a renamed or deleted step',
+    when: 'A step with `onChange` was renamed or deleted while it was still pending.',
+    does: 'Removes the marker file on the host that records the pending action (RB0918).',
+    care: 'The pending action is not run. Restart the service yourself if it must pick up the change.',
   },
 ]
 
 const answers: readonly Model[] = [
   ...[answerOwed, answerRestart, answerBalancer, answerWrapped],
   ...[answerNetwork, answerPaths, answerTested],
-  ...Object.values(actions).flatMap(({ answer }) => answer ?? []),
+  ...Object.values(actions).flatMap(({ simulate }) => simulate ?? []),
   // The fallback for user-written commands must come last.
   answerCommands,
 ]

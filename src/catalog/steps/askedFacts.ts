@@ -1,3 +1,4 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import { answerTo, type Exit, type Fact, type Facts } from '../../plan/fact.ts'
 import { showCommand } from '../../plan/show.ts'
 import type { FactRef, HostName, Json } from '../../plan/step.ts'
@@ -8,7 +9,7 @@ import { commandOf } from './command.ts'
 import { type Data, kindOf, LATER_FACT, SecretMark } from './data.ts'
 import { languageAsking } from './expression.ts'
 import { type FactValues, HostScopes } from './hostScopes.ts'
-import { Mistake, Undecided } from './mistake.ts'
+import { invalidKeys, invalidValue, Mistake, Undecided } from './mistake.ts'
 import { readerOf } from './words.ts'
 
 /** Limit on a fact's output, which is stored in the plan and read by reviewers. */
@@ -90,30 +91,28 @@ const known = new WeakMap<Topology, Questions>()
 
 /** Returns the query for each playbook fact and host, or the error that prevents the query. */
 export function questionsOf(topology: Topology): Questions {
-  const before = known.get(topology)
-  if (before !== undefined) return before
-  const { facts = {}, ...withoutFacts } = topology
-  // The commands of facts are built before any host has answered, so the scopes have no facts.
-  const scopes = new HostScopes(withoutFacts, new Map())
-  const language = languageAsking(
-    factTypes(topology),
-    withoutFacts.vars ?? {},
-    ...Object.values(withoutFacts.hostVars ?? {}),
-  )
-  const made = new Map(
-    Object.entries(facts).map(([name, spec]) => {
-      const byHost = new Map<HostName, FactRef | Mistake>()
-      for (const host of Object.keys(topology.hosts)) {
-        const on = spec.host ?? host
-        if (topology.hosts[on] === undefined) continue
-        const first = byHost.get(on)
-        byHost.set(host, first ?? questionOf(name, spec, on, () => readerOf(language, scopes.of(on))))
-      }
-      return [name, byHost] as const
-    }),
-  )
-  known.set(topology, made)
-  return made
+  return getOrCompute(known, topology, () => {
+    const { facts = {}, ...withoutFacts } = topology
+    // The commands of facts are built before any host has answered, so the scopes have no facts.
+    const scopes = new HostScopes(withoutFacts, new Map())
+    const language = languageAsking(
+      factTypes(topology),
+      withoutFacts.vars ?? {},
+      ...Object.values(withoutFacts.hostVars ?? {}),
+    )
+    return new Map(
+      Object.entries(facts).map(([name, spec]) => {
+        const byHost = new Map<HostName, FactRef | Mistake>()
+        for (const host of Object.keys(topology.hosts)) {
+          const on = spec.host ?? host
+          if (topology.hosts[on] === undefined) continue
+          const first = byHost.get(on)
+          byHost.set(host, first ?? questionOf(name, spec, on, () => readerOf(language, scopes.of(on))))
+        }
+        return [name, byHost] as const
+      }),
+    )
+  })
 }
 
 function questionOf(
@@ -197,8 +196,7 @@ function shapeMistakes(name: string, spec: FactSpec): readonly Mistake[] {
   const path = ['facts', name]
   if (after !== undefined && format === 'lines')
     return [
-      new Mistake(
-        'RB0903',
+      invalidKeys(
         [...path, 'format'],
         `'${name}' is known only after '${after}', and is no list`,
         'delete \'format\': a condition can ask facts.NAME.contains("…")',
@@ -208,15 +206,14 @@ function shapeMistakes(name: string, spec: FactSpec): readonly Mistake[] {
     const key = defaultValue !== undefined ? 'default' : format !== 'text' ? 'format' : undefined
     const message = `a secret fact has no '${key ?? ''}'`
     const help = 'it is read just before use, and is a text'
-    return key === undefined ? [] : [new Mistake('RB0903', [...path, key], message, help)]
+    return key === undefined ? [] : [invalidKeys([...path, key], message, help)]
   }
   if (defaultValue === undefined || format === 'json') return []
   const isText = (value: Json): boolean => typeof value === 'string'
-  const matchesFormat = format === 'text' ? isText(defaultValue) : Array.isArray(defaultValue) && defaultValue.every(isText)
+  const matchesFormat =
+    format === 'text' ? isText(defaultValue) : Array.isArray(defaultValue) && defaultValue.every(isText)
   if (matchesFormat) return []
   const wanted = format === 'text' ? 'a text' : 'a list of texts'
   const message = `the default of '${name}' is ${kindOf(defaultValue)}, and ${wanted} is wanted`
-  return [
-    new Mistake('RB0907', [...path, 'default'], message, format === 'text' ? 'put it in quotes' : 'as in []'),
-  ]
+  return [invalidValue([...path, 'default'], message, format === 'text' ? 'put it in quotes' : 'as in []')]
 }

@@ -2,8 +2,8 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { type Answer, scriptOf } from './action.ts'
-import { Mistake } from './mistake.ts'
+import { parseComparison, scriptOf, scriptOp, type Answer } from './action.ts'
+import { invalidValue, Mistake } from './mistake.ts'
 import { pretended } from './pretend.ts'
 
 const NAME = 'runbook-step-keys'
@@ -51,11 +51,7 @@ export const keysFact: Fact<'same' | 'other'> = {
     "Whether the lines args {keys} stand in ~/.ssh/authorized_keys of the user args {name}: 'same' or 'other'; null if there is no such user.",
   scope: 'host',
   probe: args => ({ argv: ['sh', '-c', KEYS, NAME, 'look', textArg(args, 'name'), textArg(args, 'keys')] }),
-  parse({ code, stdout }) {
-    const output = stdout.trim()
-    if (code !== 0) return undefined
-    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
-  },
+  parse: parseComparison,
 }
 
 /** Returns the check and the operation that install SSH keys for a user. @throws StepError if a line is not a public key */
@@ -68,16 +64,15 @@ export function authorizedKeys(
   const trimmed = lines.map(entry => entry.trim())
   for (const [i, entry] of trimmed.entries())
     if (!/^(\S.* )?[a-z][a-z0-9@.-]+ AAAA[A-Za-z0-9+/=]+( [^\r\n]*)?$/.test(entry))
-      throw new Mistake(
-        'RB0907',
+      throw invalidValue(
         [...at, i],
-        'this is no public key of SSH',
+        'this line is not an SSH public key',
         "one line, as in the file .pub: 'ssh-ed25519 AAAA… ann'",
       )
   const keys = trimmed.join('\n')
   return {
     check: { fact: keysFact.name, host, args: { name, keys }, is: 'same' },
-    op: { exec: { argv: ['sh', '-c', KEYS, NAME, 'set', name, keys] }, timeoutSeconds: 30 },
+    op: scriptOp(KEYS, NAME, ['set', name, keys], 30),
   }
 }
 
@@ -92,7 +87,8 @@ export const answerKeys: Answer = (line, host, estate) => {
   const lines = (files[path]?.content ?? '').split('\n').filter(entry => entry !== '')
   const keyOf = (entry: string): string => /AAAA\S+/.exec(entry)?.[0] ?? ''
   const wanted = keys.split('\n')
-  if (operation === 'look') return exit(0, wanted.every(entry => lines.includes(entry)) ? 'same\n' : 'other\n')
+  if (operation === 'look')
+    return exit(0, wanted.every(entry => lines.includes(entry)) ? 'same\n' : 'other\n')
   const others = lines.filter(entry => !wanted.some(other => keyOf(other) === keyOf(entry)))
   files[path] = { content: [...others, ...wanted].map(entry => `${entry}\n`).join(''), mode: '0600' }
   return exit(0)

@@ -25,7 +25,8 @@ export function meaningAt({ spec, groups }: Entry, topology: Topology): Meaning 
     machine: [machineTypes],
     facts: used === undefined ? [topology.facts ?? {}] : [],
   }
-  const has = (all: readonly object[] = [], name = ''): boolean => all.some(values => Object.hasOwn(values, name))
+  const has = (all: readonly object[] = [], name = ''): boolean =>
+    all.some(values => Object.hasOwn(values, name))
   return name => {
     const [first = '', second] = name.split('.')
     if (first === 'item' && isLooped) return name

@@ -7,8 +7,8 @@ import type { CommandLine, CommandSpec, LookSpec } from '../../playbook/steps.ts
 import { asUser, withExits } from '../../plan/wrapped.ts'
 import { asItIs, isObject, member } from '../os/text.ts'
 import type { Action, Deed, Site } from './action.ts'
-import { Mistake } from './mistake.ts'
-import { absolute, accountName, thereFact } from './paths.ts'
+import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { readAccountName, readPath, thereFact } from './paths.ts'
 import { wantedFact } from './reboot.ts'
 import { commandTells } from './tells.ts'
 import { upgradesFact, versionsFact } from './upgrade.ts'
@@ -38,9 +38,9 @@ export const commandFact: Fact = {
   parse(result: Exit, args, masked = asItIs) {
     if (result.code === undefined || result.timedOut || result.code === 124) return undefined
     const wanted = member(args, 'output')
-    const said = result.stdout.trim()
+    const actual = result.stdout.trim()
     // The expected output is already public in the playbook, so it needs no masking.
-    const output = said === wanted ? said : masked(said).slice(0, OUTPUT_MAX)
+    const output = actual === wanted ? actual : masked(actual).slice(0, OUTPUT_MAX)
     return { exit: result.code, ...(wanted !== undefined && { output }) }
   },
   shellCheck: commandTells,
@@ -52,13 +52,18 @@ function commandDeed(spec: CommandSpec, context: Site, at: Mistake['path']): Dee
   const env = Object.fromEntries(
     Object.entries(spec.env ?? {}).map(([name, words]) => [name, read.value(words, [...at, 'env', name])]),
   )
-  const invalidName = Object.keys(env).find(name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name) || name.startsWith('rb_'))
+  const invalidName = Object.keys(env).find(
+    name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name) || name.startsWith('rb_'),
+  )
   if (invalidName !== undefined) {
     const help = "letters, digits and _, and not beginning with 'rb_'"
-    throw new Mistake('RB0907', [...at, 'env', invalidName], `'${invalidName}' cannot be a variable of the environment`, help)
+    throw invalidValue(
+      [...at, 'env', invalidName],
+      `'${invalidName}' cannot be a variable of the environment`,
+      help,
+    )
   }
-  const user =
-    spec.user === undefined ? undefined : accountName(read.text(spec.user, [...at, 'user']), [...at, 'user'])
+  const user = spec.user === undefined ? undefined : readAccountName(read, spec.user, [...at, 'user'])
   const goal: Check[] = []
   if (spec.goal !== undefined) goal.push(lookIs(spec.goal, env, context, [...at, 'goal'], user))
   if (spec.unless !== undefined) goal.push(lookIs(spec.unless, env, context, [...at, 'unless'], user))
@@ -67,7 +72,7 @@ function commandDeed(spec: CommandSpec, context: Site, at: Mistake['path']): Dee
     goal.push({
       fact: thereFact.name,
       host,
-      args: { path: absolute(read.text(spec.creates, here), here) },
+      args: { path: readPath(read, spec.creates, here) },
       is: true,
     })
   }
@@ -128,7 +133,8 @@ export function lookIs(
   at: Mistake['path'],
   user?: string,
 ): Check {
-  const output = check.output === undefined ? undefined : context.read.text(check.output, [...at, 'output']).trim()
+  const output =
+    check.output === undefined ? undefined : context.read.text(check.output, [...at, 'output']).trim()
   const { argv } = commandOf(check, {}, context, at, user)
   return {
     fact: commandFact.name,
@@ -151,8 +157,7 @@ export function commandOf(
   user?: string,
 ): Command {
   if ((line.argv === undefined) === (line.shell === undefined))
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       at,
       "a command is either 'argv' or 'shell'",
       'argv: one word an item, nothing is interpreted; shell: a text for sh',
@@ -162,7 +167,7 @@ export function commandOf(
       ? ['sh', '-c', read.text(line.shell ?? '', [...at, 'shell'])]
       : read.values(line.argv, [...at, 'argv'])
   if (argv.length === 0 || argv[0] === '')
-    throw new Mistake('RB0903', [...at, 'argv'], 'a command needs at least one word')
+    throw invalidKeys([...at, 'argv'], "'argv' needs at least the name of a program")
   return {
     argv: user === undefined ? argv : asUser(argv, user),
     ...(Object.keys(env).length > 0 && { env }),
@@ -171,9 +176,9 @@ export function commandOf(
 
 export const command: Action<CommandSpec> = {
   title: 'Run a command',
-  does: 'Runs a list of arguments or a shell line. `goal:` (a command and its expected output) or `creates:` (a path) tells whether it is needed; with neither it is opaque and runs every time, unless `onChange` names the steps after which it is due.',
+  does: 'Runs a list of arguments or a shell line. `goal:` (a command and its expected output) or `creates:` (a path) checks whether the command is needed. With neither, it runs on every apply, unless `onChange` names the steps that trigger it.',
   care: 'The effect is up to you: `risk:` says whether it interrupts or is irreversible, `undo:` how to undo it. Without either, a command that visibly deletes data (`rm /srv/data`, `userdel`, `mkfs`) is irreversible.',
   facts: [commandFact],
-  deed: commandDeed,
+  draft: commandDeed,
   touches: touchedByCommand,
 }

@@ -1,7 +1,7 @@
 import type { CronSpec } from '../../playbook/steps.ts'
 import type { Action, Deed, Site } from './action.ts'
-import { Mistake } from './mistake.ts'
-import { accountName, fileSays, pathFact } from './paths.ts'
+import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { fileSays, pathFact, readAccountName } from './paths.ts'
 
 const SHORTHAND = /^@(reboot|yearly|annually|monthly|weekly|daily|midnight|hourly)$/
 
@@ -34,14 +34,14 @@ function numberOf(text: string, { from, words = [] }: Field): number {
   return /^\d+$/.test(text) ? Number(text) : Number.NaN
 }
 
-/** True if the item is a number, a range or `*`, each with an optional step. */
+/** True if the item is a number, a range or `*`, with an optional step such as `/5`. */
 function isItem(item: string, field: Field): boolean {
   const { from, to } = field
   const [, range = '', step] = /^([^/]+)(?:\/(\d+))?$/.exec(item) ?? []
   if (step !== undefined && Number(step) < 1) return false
   if (range === '*') return true
   const [first = Number.NaN, last, ...more] = range.split('-').map(end => numberOf(end, field))
-  // A single value. Some cron versions also read '5/10' as '5-59/10'.
+  // Some cron versions accept '5/10' as short for '5-59/10'.
   if (last === undefined) return first >= from && first <= to
   return more.length === 0 && from <= first && first <= last && last <= to
 }
@@ -51,10 +51,9 @@ function checkSchedule(schedule: string, at: Mistake['path']): void {
   if (SHORTHAND.test(schedule)) return
   const texts = schedule.split(' ')
   if (texts.length !== fields.length)
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       at,
-      `'${schedule}' is no schedule`,
+      `'${schedule}' is not a cron schedule`,
       "minute, hour, day, month and weekday, as in '30 3 * * *', or '@daily'",
     )
   for (const [i, field] of fields.entries()) {
@@ -62,8 +61,7 @@ function checkSchedule(schedule: string, at: Mistake['path']): void {
     const text = texts[i] ?? ''
     if (text.split(',').every(item => isItem(item, field))) continue
     const names = words === undefined ? '' : ` or ${words.join(', ')}`
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       at,
       `the ${name} is '${text}', and may be ${from}-${to}${names}`,
       "or '*', a list as '1,5', a range upwards as '1-5', and steps as '*/5' or '1-10/5'",
@@ -82,8 +80,7 @@ function escapePercent(command: string): string {
 function cronDeed(spec: CronSpec, { host, read }: Site, at: Mistake['path']): Deed {
   const name = read.text(spec.name, [...at, 'name'])
   if (!/^[A-Za-z0-9_-]+$/.test(name))
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       [...at, 'name'],
       `cron does not read a file called '${name}'`,
       'letters, digits, - and _',
@@ -98,8 +95,7 @@ function cronDeed(spec: CronSpec, { host, read }: Site, at: Mistake['path']): De
       takes,
     }
   if (spec.schedule === undefined || spec.command === undefined)
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       at,
       "cron needs 'schedule' and 'command'",
       "as in schedule: '30 3 * * *', command: /srv/backup",
@@ -111,12 +107,15 @@ function cronDeed(spec: CronSpec, { host, read }: Site, at: Mistake['path']): De
   checkSchedule(schedule, [...at, 'schedule'])
   const command = read.text(spec.command, [...at, 'command'])
   if (!/^[^\r\n]+$/.test(command))
-    throw new Mistake('RB0907', [...at, 'command'], 'cron takes one line', 'put more into a script')
-  const user = accountName(read.text(spec.user, [...at, 'user']), [...at, 'user'])
+    throw invalidValue(
+      [...at, 'command'],
+      'a cron command must be a single line',
+      'put longer commands into a script',
+    )
+  const user = readAccountName(read, spec.user, [...at, 'user'])
   const escaped = escapePercent(command)
   if (Buffer.byteLength(escaped) > MAX_COMMAND_BYTES)
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       [...at, 'command'],
       `the command has ${Buffer.byteLength(escaped)} bytes, and cron reads at most ${MAX_COMMAND_BYTES}`,
       'put it into a script',
@@ -132,9 +131,9 @@ function cronDeed(spec: CronSpec, { host, read }: Site, at: Mistake['path']): De
 
 export const cron: Action<CronSpec> = {
   title: 'Run a command at set times',
-  does: 'Keeps one line in a file of its own, /etc/cron.d/NAME. cron notices it within a minute. Both `%` and `\\%` reach the shell as `%`.',
+  does: 'Writes the cron job to its own file, /etc/cron.d/NAME, which cron picks up within a minute. Both `%` and `\\%` reach the shell as `%`.',
   care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so name programs by their whole path.',
-  deed: cronDeed,
+  draft: cronDeed,
   touches: () => ({ goalPaths: true }),
   deletesData: spec => spec.state === 'absent',
 }

@@ -1,5 +1,5 @@
 import type { Value } from '../../plan/step.ts'
-import { Mistake } from './mistake.ts'
+import { invalidValue, Mistake } from './mistake.ts'
 
 interface Secret {
   readonly reference: string
@@ -104,8 +104,7 @@ export function toCel(value: Data): unknown {
 /** Converts a CEL result to plain data. @throws StepError if the result has no JSON equivalent */
 export function fromCel(value: unknown, source: string, path: Mistake['path']): Data {
   if (typeof value === 'string' && value.includes('\0'))
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       path,
       `'${shown(source)}' gives a text with a NUL character, which no command can carry`,
     )

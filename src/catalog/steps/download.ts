@@ -1,8 +1,8 @@
 import type { Op } from '../../plan/step.ts'
 import type { DownloadSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
-import { type Action, type Answer, type Deed, scriptOf, type Site } from './action.ts'
-import { Mistake } from './mistake.ts'
+import { scriptOf, scriptOp, type Action, type Answer, type Deed, type Site } from './action.ts'
+import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
 import { absolute, absoluteFile, fileSays, handOver, pathFact, placing, placingIs } from './paths.ts'
 import { answerUnpacked, memberOf, unpacked, unpackedFact } from './unpack.ts'
 
@@ -37,36 +37,27 @@ function downloadDeed(spec: DownloadSpec, context: Site, at: Mistake['path']): D
   const { host, read } = context
   const url = read.text(spec.url, [...at, 'url'])
   if (!/^https?:\/\/[^\s/]+(\/\S*)?$/.test(url))
-    throw new Mistake(
-      'RB0907',
-      [...at, 'url'],
-      `'${url}' is no address`,
-      'it begins with https:// or http://',
-    )
+    throw invalidValue([...at, 'url'], `'${url}' is no address`, 'it begins with https:// or http://')
   const sha256 = spec.sha256 === undefined ? '' : read.text(spec.sha256, [...at, 'sha256']).toLowerCase()
   if (spec.sha256 !== undefined && !/^[0-9a-f]{64}$/.test(sha256))
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       [...at, 'sha256'],
-      `'${sha256}' is no sha256`,
+      `'${sha256}' is not a sha256 digest`,
       '64 hex digits, as sha256sum prints them',
     )
   const target = placing(spec, '0644', context, at, spec.extract === undefined ? absoluteFile : absolute)
   const { path } = target
   const tempPath = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-download-${path.slice(path.lastIndexOf('/') + 1)}`
-  const fetch = (mode: string, to: string): Op => ({
-    exec: { argv: ['sh', '-c', FETCH, NAME, url, tempPath, sha256, mode, to] },
-    timeoutSeconds: 3_600,
-  })
+  const fetch = (mode: string, to: string): Op =>
+    scriptOp(FETCH, NAME, [url, tempPath, sha256, mode, to], 3_600)
   const takes = { p50Seconds: 5, p90Seconds: 60 }
   if (spec.extract !== undefined) {
     const member = memberOf(read.text(spec.extract, [...at, 'extract']), [...at, 'extract'])
     if (sha256 === '')
-      throw new Mistake(
-        'RB0903',
+      throw invalidKeys(
         at,
         "'extract' needs 'sha256'",
-        'it tells whether what is there came from this archive',
+        'the digest identifies the archive that the extracted files came from',
       )
     const { goal, op } = unpacked(
       target,
@@ -103,10 +94,10 @@ const answerDownload: Answer = (line, host, estate) => {
 
 export const download: Action<DownloadSpec> = {
   title: 'Download a file, or part of an archive',
-  does: 'The host fetches it with curl or wget to a temporary name, checks its sha256, and then replaces the old file. With `extract`, a file or folder of the archive is put at the path.',
+  does: 'The host downloads the file with curl or wget to a temporary name, checks its sha256, and then replaces the old file. With `extract`, a file or folder of the archive is put at the path.',
   care: 'Without `sha256` a newer file at the same address is not noticed. A folder is laid over what is there: files that an earlier archive brought and this one does not are removed, and changed ones are replaced. Archives are read by tar, which needs xz or zstd for some; zip needs unzip.',
   facts: [unpackedFact],
-  deed: downloadDeed,
+  draft: downloadDeed,
   touches: () => ({ goalPaths: true }),
-  answer: answerDownload,
+  simulate: answerDownload,
 }

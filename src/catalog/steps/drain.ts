@@ -83,7 +83,9 @@ function withDrains(
     const slug = slugOf(group, first.groups.slice(0, depth))
     const changingSteps = new Map(group.hosts.map(host => [host, stepsOn(inside, host)]))
     const targets = group.hosts
-      .filter(host => (changingSteps.get(host) ?? []).length > 0 && (drain !== true || isMember(topology, host)))
+      .filter(
+        host => (changingSteps.get(host) ?? []).length > 0 && (drain !== true || isMember(topology, host)),
+      )
       .map((host): Place => {
         const section = changingSteps.get(host)?.[0]?.section ?? group.name
         return { host, slug, drain, topology, read: readerOn(group, host), path, section }
@@ -185,7 +187,9 @@ function outStep(target: Place, changingSteps: readonly Step[]): Step {
     run: [note('out', [owed]), ...out, ...(mark === undefined ? [] : [note('out', [mark])])],
     leaves: [somethingOwed(host, owed)],
     // A step without a goal always runs, so the drain is conditional only if every step has a goal.
-    ...(changingSteps.every(({ goal }) => goal.length > 0) && { onlyFor: changingSteps.flatMap(({ goal }) => goal) }),
+    ...(changingSteps.every(({ goal }) => goal.length > 0) && {
+      onlyFor: changingSteps.flatMap(({ goal }) => goal),
+    }),
     undo: { goal: [], run: [], withinSeconds: 0 },
   }
 }
@@ -257,5 +261,10 @@ function turnsOf(target: Place): Turns {
     const exec: Command = commandOf(line ?? {}, {}, context, [...path, key])
     return on.map(balancer => ({ exec, on: balancer, timeoutSeconds: 120 }))
   }
-  return { out: runOnBalancers(out, 'out'), back: runOnBalancers(back, 'back'), isOut: [somethingOwed(host, mark)], mark }
+  return {
+    out: runOnBalancers(out, 'out'),
+    back: runOnBalancers(back, 'back'),
+    isOut: [somethingOwed(host, mark)],
+    mark,
+  }
 }

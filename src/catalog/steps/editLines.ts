@@ -24,7 +24,8 @@ export function editLines(before: string, edit: LineEdit): string {
   if (isBlock) {
     insertAt = inside.indexOf(`# BEGIN ${name}`)
     const end = inside.indexOf(`# END ${name}`, Math.max(insertAt, 0))
-    if (insertAt >= 0 && end < 0) throw new Error(`line ${first + insertAt + 1} has no "# END ${name}" after it`)
+    if (insertAt >= 0 && end < 0)
+      throw new Error(`line ${first + insertAt + 1} has no "# END ${name}" after it`)
     if (insertAt >= 0) for (let i = insertAt; i <= end; i++) dropped.add(i)
   } else {
     for (const [i, line] of inside.entries()) if (line === text || match(line)) dropped.add(i)
@@ -33,10 +34,17 @@ export function editLines(before: string, edit: LineEdit): string {
     if (insertAt === Infinity) insertAt = -1
   }
   if (insertAt < 0) insertAt = inside.findLastIndex(after) + 1 || inside.length
-  const inserted = state === 'absent' ? [] : isNewSection ? [...gapAfter(lines), `[${section}]`, ...wanted] : wanted
+  const inserted =
+    state === 'absent' ? [] : isNewSection ? [...gapAfter(lines), `[${section}]`, ...wanted] : wanted
   const kept = (from: number, to?: number): readonly string[] =>
     inside.slice(from, to).filter((_, i) => !dropped.has(from + i))
-  const result = [...lines.slice(0, first), ...kept(0, insertAt), ...inserted, ...kept(insertAt), ...lines.slice(last)]
+  const result = [
+    ...lines.slice(0, first),
+    ...kept(0, insertAt),
+    ...inserted,
+    ...kept(insertAt),
+    ...lines.slice(last),
+  ]
   return result.length === lines.length && result.every((line, i) => line === lines[i])
     ? before
     : result.map(line => `${line}\n`).join('')

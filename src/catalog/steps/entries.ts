@@ -1,3 +1,4 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 
@@ -28,15 +29,13 @@ interface Read {
 const known = new WeakMap<readonly StepSpec[], Read>()
 
 function read(specs: readonly StepSpec[]): Read {
-  const before = known.get(specs)
-  if (before !== undefined) return before
-  const found = all(specs)
-  const made = {
-    entries: found.filter(({ spec }) => spec.steps === undefined),
-    groups: found.filter(({ spec }) => spec.steps !== undefined),
-  }
-  known.set(specs, made)
-  return made
+  return getOrCompute(known, specs, () => {
+    const found = all(specs)
+    return {
+      entries: found.filter(({ spec }) => spec.steps === undefined),
+      groups: found.filter(({ spec }) => spec.steps !== undefined),
+    }
+  })
 }
 
 function all(

@@ -1,4 +1,5 @@
 import type { ASTNode, Environment } from '@marcbachmann/cel-js'
+import { getOrCompute } from '../../plan/cached.ts'
 import { suggestion } from '../../plan/nearest.ts'
 import { common, type Named, SecretMark, shown, toCel, typeOfData } from './data.ts'
 import { Mistake, Undecided } from './mistake.ts'
@@ -52,11 +53,9 @@ function languageWith(declarations: Words, hasItem = false): Language {
   let environment: Environment | undefined
   const known = new Map<string, Parsed>()
   const parsed = (source: string): Parsed => {
-    const before = known.get(source)
-    if (before !== undefined) return before
-    const now = parse(source, (environment ??= environmentOf(declarations, hasItem)), declarations)
-    known.set(source, now)
-    return now
+    return getOrCompute(known, source, () =>
+      parse(source, (environment ??= environmentOf(declarations, hasItem)), declarations),
+    )
   }
   /** @throws StepError or UndecidedError if the expression is invalid or one of its inputs has no value */
   const parseAndCheckInputs = (source: string, scope: Scope): Parsed => {
@@ -111,7 +110,9 @@ function languageWith(declarations: Words, hasItem = false): Language {
     },
     later(source, scope) {
       const expression = parseAndCheckInputs(source, scope)
-      return latesIn(expression, scope).size === 0 ? undefined : { when: source.trim(), seen: seenBy(expression, scope) }
+      return latesIn(expression, scope).size === 0
+        ? undefined
+        : { when: source.trim(), seen: seenBy(expression, scope) }
     },
   }
 }
@@ -139,7 +140,8 @@ function parse(source: string, environment: Environment, { vars, facts = {} }: W
     help,
   })
   if (source.trim() === '') return invalid('an empty expression')
-  if (source.length > LONGEST) return invalid(`an expression of ${source.length} characters; ${LONGEST} at most`)
+  if (source.length > LONGEST)
+    return invalid(`an expression of ${source.length} characters; ${LONGEST} at most`)
   try {
     const expression = environment.parse(source)
     const names = new Set<string>()
@@ -261,41 +263,37 @@ function occurs(text: string, pattern: string): boolean {
 const contexts = new WeakMap<Scope, object>()
 
 function contextOf(scope: Scope): object {
-  const known = contexts.get(scope)
-  if (known !== undefined) return known
-  const { host, machine, vars, facts, hosts, roles, item } = scope
-  const made = {
-    host: { ...host, port: BigInt(host.port) },
-    ...(machine !== undefined && {
-      machine: Object.fromEntries(
-        Object.entries(machineTypes).flatMap(([name, type]) => {
-          const value = machine[name]
-          return value === undefined ? [] : [[name, type === 'int' ? BigInt(Number(value)) : value]]
-        }),
-      ),
-    }),
-    vars: toCel(vars),
-    ...(facts !== undefined && { facts: toCel(facts) }),
-    hosts: hostsOf(hosts),
-    roles,
-    ...(item !== undefined && { item: toCel(item) }),
-  }
-  contexts.set(scope, made)
-  return made
+  return getOrCompute(contexts, scope, () => {
+    const { host, machine, vars, facts, hosts, roles, item } = scope
+    return {
+      host: { ...host, port: BigInt(host.port) },
+      ...(machine !== undefined && {
+        machine: Object.fromEntries(
+          Object.entries(machineTypes).flatMap(([name, type]) => {
+            const value = machine[name]
+            return value === undefined ? [] : [[name, type === 'int' ? BigInt(Number(value)) : value]]
+          }),
+        ),
+      }),
+      vars: toCel(vars),
+      ...(facts !== undefined && { facts: toCel(facts) }),
+      hosts: hostsOf(hosts),
+      roles,
+      ...(item !== undefined && { item: toCel(item) }),
+    }
+  })
 }
 
 const hostLists = new WeakMap<Scope['hosts'], readonly object[]>()
 
 function hostsOf(hosts: Scope['hosts']): readonly object[] {
-  const known = hostLists.get(hosts)
-  if (known !== undefined) return known
-  const made = hosts.map(host => ({
-    ...host,
-    port: BigInt(host.port),
-    ...(host.vars && { vars: toCel(host.vars) }),
-  }))
-  hostLists.set(hosts, made)
-  return made
+  return getOrCompute(hostLists, hosts, () =>
+    hosts.map(host => ({
+      ...host,
+      port: BigInt(host.port),
+      ...(host.vars && { vars: toCel(host.vars) }),
+    })),
+  )
 }
 
 function reason(error: unknown): string {

@@ -3,7 +3,7 @@ import type { FileSpec } from '../../playbook/steps.ts'
 import type { Action, Deed, Site } from './action.ts'
 import { isLater } from './data.ts'
 import { answerLinks, linkDeed, linkFact } from './link.ts'
-import { Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
 import { sent } from './sent.ts'
 import { answerOthers, othersFact, pruneDeed, touchedByPrune } from './prune.ts'
 import { memberOf, unpacked } from './unpack.ts'
@@ -29,15 +29,13 @@ function fileDeed(rawSpec: FileSpec, context: Site, at: Mistake['path']): Deed {
   const spec = withSource(rawSpec, context, at)
   if (spec.extract !== undefined) return extractDeed(spec, spec.extract, context, at)
   if (spec.state !== 'file' && (spec.content !== undefined || spec.source !== undefined))
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       [...at, 'state'],
       `a path that is '${spec.state}' has no content`,
       "delete 'content' and 'source', or the 'state'",
     )
   if (spec.validate !== undefined && (spec.state !== 'file' || spec.source?.bytes !== undefined))
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       [...at, 'validate'],
       spec.state === 'file'
         ? 'a file that is large or no text is checked by its digest alone'
@@ -46,7 +44,7 @@ function fileDeed(rawSpec: FileSpec, context: Site, at: Mistake['path']): Deed {
     )
   if (spec.state === 'link') return linkDeed(spec, context, at)
   if (spec.target !== undefined)
-    throw new Mistake('RB0903', [...at, 'target'], "only a link has a 'target'", "add 'state: link'")
+    throw invalidKeys([...at, 'target'], "only a link has a 'target'", "add 'state: link'")
   if (spec.state === 'directory') {
     const target = placing(spec, '0755', context, at)
     const { path, mode } = target
@@ -72,11 +70,10 @@ function fileDeed(rawSpec: FileSpec, context: Site, at: Mistake['path']): Deed {
   if (spec.state === 'absent') {
     const { path } = placing(spec, '0644', context, at)
     if (/^\/[^/]*$/.test(path) || kept.includes(path))
-      throw new Mistake(
-        'RB0907',
+      throw invalidValue(
         [...at, 'path'],
-        `'${path}' is not taken away`,
-        'name what lies in it; a whole system folder is never meant',
+        `'${path}' is protected and cannot be removed`,
+        'name a path inside it; system folders are never deleted as a whole',
       )
     return {
       goal: [{ fact: pathFact.name, host, args: { path }, is: null }],
@@ -86,8 +83,7 @@ function fileDeed(rawSpec: FileSpec, context: Site, at: Mistake['path']): Deed {
     }
   }
   if ((spec.content === undefined) === (spec.source === undefined))
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       at,
       "a file has either 'content' or 'source'",
       "write its text under 'content', or name a file beside the playbook under 'source'",
@@ -102,15 +98,16 @@ function extractDeed(spec: FileSpec, extract: string, context: Site, at: Mistake
   const member = memberOf(context.read.text(extract, [...at, 'extract']), [...at, 'extract'])
   const { source } = spec
   if (source?.bytes === undefined || spec.state !== 'file' || spec.validate !== undefined)
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       [...at, 'extract'],
       "'extract' goes with an archive under 'source'",
       'a tar or zip beside the playbook; one from the web is a `download`',
     )
   const target = placing(spec, '0644', context, at)
   const archive = { ...spec, path: target.path }
-  const [send] = sent(source, source.bytes, archive, context, at).run.flatMap(op => ('send' in op ? [op] : []))
+  const [send] = sent(source, source.bytes, archive, context, at).run.flatMap(op =>
+    'send' in op ? [op] : [],
+  )
   if (send === undefined) throw new Error(`${source.file} is not sent`)
   const mode = spec.mode === undefined ? '' : target.mode
   const { goal, op } = unpacked(target, mode, { part: send.to, sha256: source.sha256, member }, context.host)
@@ -126,8 +123,7 @@ function withSource({ sourceOf, ...spec }: FileSpec, { read }: Site, at: Mistake
   // The file name depends on an unknown machine, so show the unresolved name in place of the content.
   if (source === undefined && 'unseen' in read) return { ...spec, content: name }
   if (source === undefined)
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       here,
       `file '${name}' is not there`,
       'paths are relative to the playbook; an expression stands for a name, and not for a folder with one',
@@ -159,11 +155,11 @@ export function written(
 
 export const file: Action<FileSpec> = {
   title: 'Create or remove a file or folder',
-  does: 'Writes content from the playbook or a file beside it, with mode, owner and group. Of a folder each file is a step of its own, and an archive is unpacked with `extract`. `state: link` makes a symbolic link, `state: absent` removes what is there.',
+  does: 'Writes a file from inline content or a local source file, and sets mode, owner and group. A source folder becomes one step per file, and `extract` unpacks an archive. `state: link` makes a symbolic link, `state: absent` deletes the path.',
   care: 'An existing file is replaced atomically.',
   facts: [linkFact, othersFact],
-  deed: fileDeed,
+  draft: fileDeed,
   touches: draft => touchedByPrune(draft) ?? { goalPaths: true },
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
-  answer: (line, host, estate) => answerLinks(line, host, estate) ?? answerOthers(line, host, estate),
+  simulate: (line, host, estate) => answerLinks(line, host, estate) ?? answerOthers(line, host, estate),
 }

@@ -42,7 +42,7 @@ function forgotten(
 export function forgottenFindings(topology: Topology, facts: Facts): readonly Finding[] {
   return forgotten(topology, facts).map(({ host, step, run }) => {
     const message = `'${step.replace('@', "' on ")} is owed since run ${run}, and no step of that name follows a change any more`
-    return { ...find('RB0918', ['steps'], message, 'restart yourself what is to take over the change'), host }
+    return { ...find('RB0918', ['steps'], message, 'restart the affected service yourself'), host }
   })
 }
 

@@ -5,10 +5,18 @@ import type { Check, FactRef } from '../../plan/step.ts'
 import type { GitSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { type Action, type Answer, type Deed, scriptOf, type Site } from './action.ts'
-import { Mistake, Undecided } from './mistake.ts'
+import {
+  parseComparison,
+  scriptOf,
+  scriptOp,
+  type Action,
+  type Answer,
+  type Deed,
+  type Site,
+} from './action.ts'
+import { invalidKeys, invalidValue, Mistake, Undecided } from './mistake.ts'
 import { find } from './pages.ts'
-import { absolute, accountName } from './paths.ts'
+import { readAccountName, readPath } from './paths.ts'
 
 const LOOK_NAME = 'runbook-step-git'
 const REMOTE_BRANCH = 'refs/remotes/origin/'
@@ -84,10 +92,7 @@ export const branchFact: Fact<Branch> = {
   scope: 'host',
   probe: args => ({
     argv: [
-      'sh',
-      '-c',
-      BRANCH,
-      BRANCH_NAME,
+      ...['sh', '-c', BRANCH, BRANCH_NAME],
       ...['url', 'branch', 'path', 'owner'].map(name => textArg(args, name)),
     ],
   }),
@@ -108,35 +113,28 @@ export const gitFact: Fact<'same' | 'other'> = {
   probe: args => ({
     argv: ['sh', '-c', LOOK, LOOK_NAME, ...['path', 'url', 'version'].map(name => textArg(args, name))],
   }),
-  parse({ code, stdout }) {
-    const output = stdout.trim()
-    if (code !== 0) return undefined
-    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
-  },
+  parse: parseComparison,
 }
 
 function gitDeed(spec: GitSpec, { host, read, facts = new Map() }: Site, at: Mistake['path']): Deed {
-  const path = absolute(read.text(spec.path, [...at, 'path']), [...at, 'path'])
+  const path = readPath(read, spec.path, [...at, 'path'])
   const url = read.text(spec.url, [...at, 'url'])
   if (
     !/^(https?|ssh|git|file):\/\/\S+$|^[\w.-]+@[\w.-]+:\S+$|^\/\S+$/.test(url) ||
     /:\/\/[^/@]+:[^/@]+@/.test(url)
   )
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       [...at, 'url'],
-      'this is no address of a repository, or has a password in it',
+      "'url' is not a git repository URL, or contains a password",
       'as in https://example.org/app.git; passwords belong into the credentials of the host',
     )
-  const owner =
-    spec.owner === undefined ? '' : accountName(read.text(spec.owner, [...at, 'owner']), [...at, 'owner'])
+  const owner = spec.owner === undefined ? '' : readAccountName(read, spec.owner, [...at, 'owner'])
   const [version, branch] = (['version', 'branch'] as const).map(key => {
     const words = spec[key]
     return words === undefined ? undefined : refName(read.text(words, [...at, key]), [...at, key])
   })
   if ((version === undefined) === (branch === undefined))
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       at,
       "a checkout has either 'version' or 'branch'",
       'version: a tag or a commit; branch: its newest commit',
@@ -158,24 +156,9 @@ function gitDeed(spec: GitSpec, { host, read, facts = new Map() }: Site, at: Mis
       { fact: gitFact.name, host, args: { path, url, version: revision }, is: 'same' },
       ...(owner === '' ? [] : [{ fact: 'step.path', host, args: { path }, is: { owner } }]),
     ],
+    // The script ignores the branch argument, which is only there for readers of the plan.
     run: [
-      {
-        // The script ignores the branch argument, which is only there for readers of the plan.
-        exec: {
-          argv: [
-            'sh',
-            '-c',
-            SET,
-            SET_NAME,
-            path,
-            url,
-            revision,
-            owner,
-            ...(branch === undefined ? [] : [branch]),
-          ],
-        },
-        timeoutSeconds: 1_200,
-      },
+      scriptOp(SET, SET_NAME, [path, url, revision, owner, ...(branch === undefined ? [] : [branch])], 1_200),
     ],
     withinSeconds: 5,
     takes: { p50Seconds: 5, p90Seconds: 60 },
@@ -186,7 +169,7 @@ function refName(name: string, at: Mistake['path']): string {
   if (/^([0-9a-f]{40}|(refs\/tags\/)?[A-Za-z0-9][A-Za-z0-9._/-]*)$/.test(name) && !name.includes('..'))
     return name
   const isBranch = at.at(-1) === 'branch'
-  throw new Mistake('RB0907', at, `'${name}' is ${isBranch ? 'no branch' : 'no commit and no tag'}`)
+  throw invalidValue(at, `'${name}' is ${isBranch ? 'no branch' : 'no commit and no tag'}`)
 }
 
 /**
@@ -205,12 +188,7 @@ function newestOf(
   if (answer ? answer.lacksGit : isDisplayOnly) return REMOTE_BRANCH + branch
   if (!answer) throw new Undecided(`${ref.host} has to ask the repository where '${branch}' is`, ref)
   if (answer.commit !== '') return answer.commit
-  throw new Mistake(
-    'RB0907',
-    [...at, 'branch'],
-    `the repository has no branch '${branch}'`,
-    'a tag is a version',
-  )
+  throw invalidValue([...at, 'branch'], `the repository has no branch '${branch}'`, 'a tag is a version')
 }
 
 /** Warns of a checkout whose commit the plan cannot name, because its host has no git yet. */
@@ -257,10 +235,10 @@ const answerGit: Answer = (line, host, estate) => {
 
 export const git: Action<GitSpec> = {
   title: 'Check out a git repository',
-  does: 'Fetches the repository and checks out one commit or tag. Of a branch, the plan names the newest commit, and that one is checked out; if the branch moves before the apply, it stops with exit code 13. Files that somebody changed there make the step fail; they are never thrown away.',
+  does: 'Fetches the repository and checks out one commit or tag. For a branch, the plan pins the newest commit; if the branch moves before the apply, the apply stops with exit code 13. Local changes in the checkout make the step fail and are never discarded.',
   care: 'The host needs git, and its own access to the repository. If an earlier step installs git, the plan cannot name the commit of a branch yet (RB0961).',
   facts: [gitFact, branchFact],
-  deed: gitDeed,
+  draft: gitDeed,
   touches: () => ({ goalPaths: true }),
-  answer: answerGit,
+  simulate: answerGit,
 }

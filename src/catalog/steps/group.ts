@@ -2,9 +2,17 @@ import type { Fact } from '../../plan/fact.ts'
 import type { GroupSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { type Action, type Answer, type Deed, goalArguments, scriptOf, type Site } from './action.ts'
-import { Mistake } from './mistake.ts'
-import { accountName } from './paths.ts'
+import {
+  goalArguments,
+  scriptOf,
+  scriptOp,
+  type Action,
+  type Answer,
+  type Deed,
+  type Site,
+} from './action.ts'
+import { invalidValue, Mistake } from './mistake.ts'
+import { readAccountName } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
 
 /** Creates a group or changes its id. Arguments: name, group id (optional), options of groupadd. */
@@ -29,12 +37,12 @@ export const groupFact: Fact<{ readonly gid: number }> = {
 }
 
 function groupDeed(spec: GroupSpec, { host, read }: Site, at: Mistake['path']): Deed {
-  const name = accountName(read.text(spec.name, [...at, 'name']), [...at, 'name'])
+  const name = readAccountName(read, spec.name, [...at, 'name'])
   const takes = { p50Seconds: 1, p90Seconds: 2 }
   const check = { fact: groupFact.name, host, args: { name } }
   const remove = { exec: { argv: ['groupdel', name] }, timeoutSeconds: 30 }
   if (spec.state === 'absent') {
-    if (name === 'root') throw new Mistake('RB0907', [...at, 'name'], "'root' is not taken away")
+    if (name === 'root') throw invalidValue([...at, 'name'], "'root' is protected and cannot be removed")
     return { goal: [{ ...check, is: null }], run: [remove], withinSeconds: 5, takes }
   }
   const gid = spec.gid === undefined ? undefined : read.number(spec.gid, [...at, 'gid'])
@@ -42,7 +50,7 @@ function groupDeed(spec: GroupSpec, { host, read }: Site, at: Mistake['path']): 
   const words = [name, gid === undefined ? '' : String(gid), ...options]
   return {
     goal: [{ ...check, is: { ...(gid !== undefined && { gid }) } }],
-    run: [{ exec: { argv: ['sh', '-c', SET, 'runbook-step-group', ...words] }, timeoutSeconds: 30 }],
+    run: [scriptOp(SET, 'runbook-step-group', words, 30)],
     withinSeconds: 5,
     takes,
     // No undo if a gid is given, because the group may have existed before with another id.
@@ -78,11 +86,11 @@ const answerGroups: Answer = (line, host, estate) => {
 
 export const group: Action<GroupSpec> = {
   title: 'Create or remove a group',
-  does: 'Uses groupadd, groupmod and groupdel. Members are named by their users.',
+  does: 'Manages the group with groupadd, groupmod and groupdel. To add members, list the group under `groups` in a `user` step.',
   care: "Files keep the old number when a group gets another id. A group that is some user's own cannot be removed.",
   facts: [groupFact],
-  deed: groupDeed,
+  draft: groupDeed,
   touches: draft => ({ names: goalArguments(draft, 'name'), paths: ['/etc/group', '/etc/gshadow'] }),
   deletesData: spec => spec.state === 'absent',
-  answer: answerGroups,
+  simulate: answerGroups,
 }

@@ -1,3 +1,4 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -28,39 +29,35 @@ export class HostScopes {
   }
 
   of(host: HostName): Scope {
-    const known = this.#scopes.get(host)
-    if (known !== undefined) return known
-    const definition = this.#topology.hosts[host]
-    if (definition === undefined) throw new Error(`no host is called ${host}`)
-    const { roles } = this.#topology
-    const machine = machineOf(host, this.#facts)
-    const made: Scope = {
-      host: viewOf(definition),
-      machine,
-      ...this.#valuesOn(host),
-      ...this.#factsOn(host),
-      hosts: this.#hosts,
-      roles,
-    }
-    this.#scopes.set(host, made)
-    return made
+    return getOrCompute(this.#scopes, host, () => {
+      const definition = this.#topology.hosts[host]
+      if (definition === undefined) throw new Error(`no host is called ${host}`)
+      const { roles } = this.#topology
+      const machine = machineOf(host, this.#facts)
+      return {
+        host: viewOf(definition),
+        machine,
+        ...this.#valuesOn(host),
+        ...this.#factsOn(host),
+        hosts: this.#hosts,
+        roles,
+      }
+    })
   }
 
   #valuesOn(host: HostName): HostValues {
-    const known = this.#values.get(host)
-    if (known !== undefined) return known
-    const { hosts, roles, hostVars } = this.#topology
-    const definition = hosts[host]
-    if (definition === undefined) throw new Error(`no host is called ${host}`)
-    const made = valuesOf(this.#topology.vars ?? {}, hostVars?.[host], {
-      host: viewOf(definition),
-      machine: machineOf(host, this.#facts),
-      ...this.#factsOn(host),
-      hosts: plainViews(hosts),
-      roles,
+    return getOrCompute(this.#values, host, () => {
+      const { hosts, roles, hostVars } = this.#topology
+      const definition = hosts[host]
+      if (definition === undefined) throw new Error(`no host is called ${host}`)
+      return valuesOf(this.#topology.vars ?? {}, hostVars?.[host], {
+        host: viewOf(definition),
+        machine: machineOf(host, this.#facts),
+        ...this.#factsOn(host),
+        hosts: plainViews(hosts),
+        roles,
+      })
     })
-    this.#values.set(host, made)
-    return made
   }
 
   /** Adds a lazy `vars` property. The property is not enumerable, so a template that prints a whole host omits it. */
@@ -77,12 +74,10 @@ export function scopeOf(topology: Topology, host: HostName, facts: Facts): Scope
 const views = new WeakMap<Topology['hosts'], readonly HostView[]>()
 
 function plainViews(hosts: Topology['hosts']): readonly HostView[] {
-  const known = views.get(hosts)
-  if (known !== undefined) return known
-  const made = Object.keys(hosts)
-    .sort()
-    .flatMap(name => hosts[name] ?? [])
-    .map(viewOf)
-  views.set(hosts, made)
-  return made
+  return getOrCompute(views, hosts, () =>
+    Object.keys(hosts)
+      .sort()
+      .flatMap(name => hosts[name] ?? [])
+      .map(viewOf),
+  )
 }

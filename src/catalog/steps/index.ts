@@ -1,3 +1,10 @@
+/**
+ * The steps that users write under `steps:` in a playbook. Begin reading in this order:
+ * 1. `stepKind.ts` defines what a kind of step provides, and `kinds/sysctl.ts` is a short example. `kindTable.ts` has all kinds.
+ * 2. `expand.ts` turns each playbook entry into one step per host and loop item, using the expressions in `language/`.
+ * 3. `placing/place.ts` orders those steps among the products' steps. The rest of `placing/` adds batches, drains and `onChange`.
+ * 4. `rules.ts` reports errors in the playbook, and `pages.ts` explains them.
+ */
 import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Quorum, Step } from '../../plan/step.ts'

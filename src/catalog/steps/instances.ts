@@ -144,7 +144,12 @@ function framesOf(entry: Entry, forEach: Json, frame: Frame, loopContext: Loopin
           const label = labelOf(entry, inner, loopContext)
           if (usedLabels.has(label)) {
             const message = `two items give the step '${[spec.name, ...frame.labels, label].join(' ')}'`
-            throw new Mistake('RB0931', [], message, 'put what tells them apart into its name')
+            throw new Mistake(
+              'RB0931',
+              [],
+              message,
+              'include a value that differs between the items in the step name',
+            )
           }
           usedLabels.add(label)
           const onHosts = frames.get(label) ?? new Map<HostName, Scope>()
@@ -185,7 +190,8 @@ export function asksItem(text: string): boolean {
 /** Evaluates every `${{ … }}` in a nested value. */
 function filled(value: Json, read: Reader, path: Path): Data {
   if (typeof value !== 'object' || value === null) return read.plain(value, path)
-  if (Array.isArray(value)) return (value as readonly Json[]).map((child, i) => filled(child, read, [...path, i]))
+  if (Array.isArray(value))
+    return (value as readonly Json[]).map((child, i) => filled(child, read, [...path, i]))
   return Object.fromEntries(
     Object.entries(value).map(([name, child]) => [name, filled(child, read, [...path, name])]),
   )
@@ -224,7 +230,8 @@ function labelOf({ spec }: Entry, scope: Scope, { language }: Looping): string {
   const { item = null } = scope
   if (asksItem(spec.name)) return readerOf(languageIn(scope, language), scope).text(spec.name, ['name'])
   const label = isMap(item) ? (item['name'] ?? item['key'] ?? item['path']) : item
-  if (typeof label === 'string' || typeof label === 'number' || typeof label === 'boolean') return String(label)
+  if (typeof label === 'string' || typeof label === 'number' || typeof label === 'boolean')
+    return String(label)
   const help = `say in its name what does, as in '${spec.name} \${{ item.id }}'`
   throw new Mistake('RB0931', [], "this item has no 'name', 'key' or 'path' that would tell its step", help)
 }

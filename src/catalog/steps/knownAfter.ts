@@ -9,7 +9,7 @@ import { entriesOf, groupsOf, isCalled } from './entries.ts'
 import type { MadeSteps } from './make.ts'
 import { Mistake } from './mistake.ts'
 import { find } from './pages.ts'
-import type { Placement } from './place.ts'
+import { reached, type Placement } from './place.ts'
 
 /** A playbook fact with `after`, which has a value only once certain steps have run. */
 interface Late {
@@ -44,7 +44,8 @@ export function withAnswers(
   const tooEarly = expanded.flatMap(({ path, steps, name }) => {
     const wrong = steps.flatMap(({ id }) => {
       const lateFacts = used.get(id) ?? []
-      const ancestors = lateFacts.length === 0 ? new Set<StepId>() : allBefore(id, byId)
+      const ancestors =
+        lateFacts.length === 0 ? new Set<StepId>() : reached([id], next => byId.get(next)?.needs ?? [])
       return lateFacts.filter(fact => fact.steps.some(other => !ancestors.has(other)))
     })
     return wrong.slice(0, 1).map(fact => {
@@ -86,7 +87,8 @@ function latesOf(
     if (after === undefined) continue
     const producers = stepsCalled(after, allSteps, expanded, products)
     for (const ref of questionsOf(topology).get(name)?.values() ?? [])
-      if (!(ref instanceof Mistake)) found.set(factKey(ref), { name, after, steps: idsFor(ref.host, producers) })
+      if (!(ref instanceof Mistake))
+        found.set(factKey(ref), { name, after, steps: idsFor(ref.host, producers) })
   }
   return found
 }
@@ -104,9 +106,13 @@ function stepsCalled(
   expanded: readonly MadeSteps[],
   products: readonly ProductSteps[],
 ): readonly Step[] {
-  const matching = expanded.filter(entry => isCalled(entry, name, { groups: [] })).flatMap(({ steps }) => steps)
+  const matching = expanded
+    .filter(entry => isCalled(entry, name, { groups: [] }))
+    .flatMap(({ steps }) => steps)
   if (matching.length > 0) return matching
-  return products.find(product => product.name === name)?.steps ?? allSteps.filter(({ kind }) => kind === name)
+  return (
+    products.find(product => product.name === name)?.steps ?? allSteps.filter(({ kind }) => kind === name)
+  )
 }
 
 function questionsIn(value: unknown): readonly string[] {
@@ -114,15 +120,4 @@ function questionsIn(value: unknown): readonly string[] {
   const { fact, host } = value as Partial<FactRef>
   const keys = typeof fact === 'string' && typeof host === 'string' ? [factKey(value as FactRef)] : []
   return [...keys, ...Object.values(value).flatMap(questionsIn)]
-}
-
-function allBefore(id: StepId, byId: ReadonlyMap<StepId, Step>): ReadonlySet<StepId> {
-  const ancestors = new Set<StepId>()
-  const pending = [...(byId.get(id)?.needs ?? [])]
-  for (let current = pending.pop(); current !== undefined; current = pending.pop()) {
-    if (ancestors.has(current)) continue
-    ancestors.add(current)
-    pending.push(...(byId.get(current)?.needs ?? []))
-  }
-  return ancestors
 }

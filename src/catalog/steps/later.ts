@@ -31,7 +31,8 @@ export function latesIn({ reads, asks }: Reading, { vars, facts }: Scope): Reado
 /** Resolves an expression that is just a late value or a member of one. @throws StepError if it computes with a late value */
 export function aloneIn(source: string, late: ReadonlyMap<string, SecretMark>): SecretMark {
   const expression = source.trim()
-  const [name = '', deferred] = [...late].find(([lateName]) => expression === lateName || expression.startsWith(`${lateName}.`)) ?? []
+  const [name = '', deferred] =
+    [...late].find(([lateName]) => expression === lateName || expression.startsWith(`${lateName}.`)) ?? []
   const { value } = deferred ?? {}
   if (deferred !== undefined && expression === name) return deferred
   if (typeof value === 'object' && 'fact' in value && /^[\w.]+$/.test(expression)) {
@@ -74,7 +75,11 @@ function plainOf(value: Data): Json {
     // Pick the JSON form, so that the value keeps its type.
     if (typeof late === 'object' && 'fact' in late && late.pick === value.reference && isLater(late))
       return { fact: { ...late.fact }, pick: 'json' }
-    throw new Mistake('RB0906', [], 'a secret cannot be compared: the answer would tell of it')
+    throw new Mistake(
+      'RB0906',
+      [],
+      'a secret cannot be used in a condition, because the result would reveal something about it',
+    )
   }
   if (typeof value !== 'object' || value === null) return value
   if (isList(value)) return value.map(plainOf)

@@ -3,11 +3,19 @@ import type { Json } from '../../plan/step.ts'
 import type { LineSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { member, textArg } from '../os/text.ts'
-import { type Action, type Answer, type Deed, scriptOf, type Site } from './action.ts'
+import {
+  parseComparison,
+  scriptOf,
+  scriptOp,
+  type Action,
+  type Answer,
+  type Deed,
+  type Site,
+} from './action.ts'
 import { editLines } from './editLines.ts'
 import { EDIT } from './editScript.ts'
-import { Mistake } from './mistake.ts'
-import { absolute } from './paths.ts'
+import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { readPath } from './paths.ts'
 import { linePattern } from './pattern.ts'
 import { partOf, TEST_SECONDS, testWords, TRY_NAME } from './tested.ts'
 
@@ -20,11 +28,7 @@ export const lineFact: Fact<'same' | 'other'> = {
     "Whether a file has lines as wanted, args {path, text, state?, create?, name?, section?, match?, after?}: 'same' or 'other'; null if there is no file.",
   scope: 'host',
   probe: args => ({ argv: ['sh', '-c', EDIT, NAME, 'look', ...wordsOf(args)] }),
-  parse({ code, stdout }) {
-    const output = stdout.trim()
-    if (code !== 0) return undefined
-    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
-  },
+  parse: parseComparison,
   shellCheck: (_, is) =>
     is === 'same' ? { holds: '0|same|*', known: ['0|other|*', '0|none|*'] } : undefined,
 }
@@ -60,17 +64,15 @@ function wordsOf(args: Json | undefined): readonly string[] {
 
 function lineDeed(spec: LineSpec, context: Site, at: Mistake['path']): Deed {
   const { host, read, slug } = context
-  const path = absolute(read.text(spec.path, [...at, 'path']), [...at, 'path'])
+  const path = readPath(read, spec.path, [...at, 'path'])
   const text = read.text(spec.line, [...at, 'line']).replace(/\n$/, '')
   const isBlock = text.includes('\n')
-  if (text.trim() === '')
-    throw new Mistake('RB0907', [...at, 'line'], 'an empty line cannot be told from others')
+  if (text.trim() === '') throw invalidValue([...at, 'line'], "'line' must not be empty")
   if (isBlock && spec.match !== undefined)
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       [...at, 'match'],
-      'several lines replace no other',
-      "they are kept between two comments; delete 'match', or make a step of each line",
+      'match cannot be used with more than one line',
+      "they are kept between two comments; delete 'match', or write a separate step for each line",
     )
   const pattern = (key: 'match' | 'insertAfter'): string | undefined => {
     const words = spec[key]
@@ -83,10 +85,9 @@ function lineDeed(spec: LineSpec, context: Site, at: Mistake['path']): Deed {
   const after = pattern('insertAfter')
   const section = spec.section === undefined ? undefined : read.text(spec.section, [...at, 'section'])
   if (section !== undefined && !/^[^[\]\r\n]+$/.test(section))
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       [...at, 'section'],
-      `'${section}' is no section`,
+      `'${section}' is not a valid section name`,
       'its name without the brackets',
     )
   const args = {
@@ -107,15 +108,8 @@ function lineDeed(spec: LineSpec, context: Site, at: Mistake['path']): Deed {
   return {
     goal: [{ fact: lineFact.name, host, args, is: 'same' }],
     run: [
-      ...(test === undefined
-        ? []
-        : [
-            {
-              exec: { argv: ['sh', '-c', EDIT, TRY_NAME, 'try', ...words, ...test] },
-              timeoutSeconds: TEST_SECONDS,
-            },
-          ]),
-      { exec: { argv: ['sh', '-c', EDIT, NAME, 'set', ...words] }, timeoutSeconds: 30 },
+      ...(test === undefined ? [] : [scriptOp(EDIT, TRY_NAME, ['try', ...words, ...test], TEST_SECONDS)]),
+      scriptOp(EDIT, NAME, ['set', ...words], 30),
     ],
     withinSeconds: 5,
     takes: { p50Seconds: 1, p90Seconds: 2 },
@@ -125,7 +119,8 @@ function lineDeed(spec: LineSpec, context: Site, at: Mistake['path']): Deed {
 const answerLines: Answer = (line, host, estate) => {
   const script = scriptOf(line)
   if (script?.name !== NAME) return undefined
-  const [operation, path = '', , state, , name = '', section = '', match = '', after = '', text = ''] = script.words
+  const [operation, path = '', , state, , name = '', section = '', match = '', after = '', text = ''] =
+    script.words
   const files = estate.hosts[host]?.files ?? {}
   const file = files[path]
   if (file === undefined && state === 'absent') return exit(0, operation === 'look' ? 'same\n' : '')
@@ -148,10 +143,10 @@ const answerLines: Answer = (line, host, estate) => {
 
 export const line: Action<LineSpec> = {
   title: 'Edit lines of a file',
-  does: 'The line is there once, and takes the place of the first line that `match` finds; others that it finds go. Several lines are kept between two comments with the name of the step. The host edits a copy, tests it with `validate`, and then replaces the file, which keeps owner and mode.',
+  does: 'Ensures that the file contains the line exactly once. The line replaces the first line that `match` finds, and further matches are removed. A multi-line block is wrapped in two comments that name the step. The host edits a copy, tests it with `validate`, and then replaces the file, which keeps owner and mode.',
   care: 'After renaming a step with several lines, remove the old ones with `state: absent` first: their comments have the old name. Patterns need a grep with `-P`, as Debian and Red Hat have it.',
   facts: [lineFact, editedFact],
-  deed: lineDeed,
+  draft: lineDeed,
   touches: () => ({ goalPaths: true }),
-  answer: answerLines,
+  simulate: answerLines,
 }

@@ -2,9 +2,9 @@ import type { Fact } from '../../plan/fact.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { type Answer, type Deed, scriptOf, type Site } from './action.ts'
-import { Mistake } from './mistake.ts'
-import { absolute } from './paths.ts'
+import { scriptOf, scriptOp, type Answer, type Deed, type Site } from './action.ts'
+import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { readPath } from './paths.ts'
 
 const LOOK = 'stat -c %F -- "$1" || exit; readlink -- "$1" || :'
 const LOOK_NAME = 'runbook-step-link'
@@ -27,17 +27,17 @@ export const linkFact: Fact<{ readonly target: string }> = {
 }
 
 export function linkDeed(spec: FileSpec, { host, read }: Site, at: Mistake['path']): Deed {
-  const path = absolute(read.text(spec.path, [...at, 'path']), [...at, 'path'])
+  const path = readPath(read, spec.path, [...at, 'path'])
   if (spec.target === undefined)
-    throw new Mistake('RB0903', at, "a link needs 'target'", 'where it leads, as in /srv/app/releases/4')
+    throw invalidKeys(at, "a link needs 'target'", 'where it leads, as in /srv/app/releases/4')
   const target = read.text(spec.target, [...at, 'target'])
-  if (!/^[^\r\n]+$/.test(target)) throw new Mistake('RB0907', [...at, 'target'], `'${target}' is no path`)
+  if (!/^[^\r\n]+$/.test(target)) throw invalidValue([...at, 'target'], `'${target}' is no path`)
   for (const key of ['mode', 'owner', 'group'] as const)
     if (spec[key] !== undefined)
-      throw new Mistake('RB0903', [...at, key], `a link has no '${key}'`, 'set it where the target is made')
+      throw invalidKeys([...at, key], `a link has no '${key}'`, 'set it where the target is made')
   return {
     goal: [{ fact: linkFact.name, host, args: { path }, is: { target } }],
-    run: [{ exec: { argv: ['sh', '-c', SET, SET_NAME, target, path] }, timeoutSeconds: 30 }],
+    run: [scriptOp(SET, SET_NAME, [target, path], 30)],
     withinSeconds: 5,
     takes: { p50Seconds: 1, p90Seconds: 2 },
   }

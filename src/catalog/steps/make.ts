@@ -1,3 +1,4 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import { answerTo, type Fact, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Check, FactRef, HostName, Json, Step } from '../../plan/step.ts'
@@ -80,12 +81,10 @@ export function varsOf({ vars = noVars, hostVars = {} }: Topology): readonly Raw
 /** Returns the expression language of a playbook. Cached, because a playbook is planned several times. */
 export function languageFor(topology: Topology): Language {
   const key = topology.facts ?? topology.hostVars ?? topology.vars ?? noVars
-  const known = languages.get(key)
-  if (known !== undefined) return known
-  const all = varsOf(topology)
-  const made = topology.facts === undefined ? languageOf(...all) : languageAsking(factTypes(topology), ...all)
-  languages.set(key, made)
-  return made
+  return getOrCompute(languages, key, () => {
+    const all = varsOf(topology)
+    return topology.facts === undefined ? languageOf(...all) : languageAsking(factTypes(topology), ...all)
+  })
 }
 
 /** The last two expansions of each playbook, keyed by the facts that they depend on. */
@@ -168,7 +167,9 @@ function makeAll(topology: Topology, facts: Facts): Making {
   const withoutPrune = new Map(
     instances.filter(({ entry }) => !isRest(entry)).map(instance => [instance, expand(instance)]),
   )
-  const made = instances.map(instance => withoutPrune.get(instance) ?? expand(instance, [...withoutPrune.values()]))
+  const made = instances.map(
+    instance => withoutPrune.get(instance) ?? expand(instance, [...withoutPrune.values()]),
+  )
   const readerOn = (group: StepSpec, host: HostName): Reader => {
     const inside = instances.find(
       ({ entry, scopes: hostScopes }) => sameFile(entry.groups).includes(group) && hostScopes.has(host),
@@ -262,7 +263,8 @@ function makeStep(
         () => deedOf(action, context, [action.kind]),
         error => {
           // Add the query to the goal, because the first round of fact gathering does not include it.
-          if (error.ask !== undefined && (deciding.has(error.ask.fact) || spec.whole)) decidingQuery = error.ask
+          if (error.ask !== undefined && (deciding.has(error.ask.fact) || spec.whole))
+            decidingQuery = error.ask
           onUndecided(error)
         },
       )) ??
@@ -368,9 +370,7 @@ const hostCounts = new WeakMap<Topology['hosts'], number>()
 
 /** Cached, because it is called for every step on every host. */
 function hostCount({ hosts }: Topology): number {
-  const known = hostCounts.get(hosts) ?? Object.keys(hosts).length
-  hostCounts.set(hosts, known)
-  return known
+  return getOrCompute(hostCounts, hosts, () => Object.keys(hosts).length)
 }
 
 function sectionOf({ spec: { before, after }, groups: [group] }: Entry): string {
@@ -393,7 +393,8 @@ function headingOf(group: StepSpec): string {
 /** Merges findings that have the same code and path, so that an error on several hosts is reported once. */
 function distinct(findings: readonly Finding[]): readonly Finding[] {
   const byPlace = new Map<string, Finding[]>()
-  for (const finding of findings) byPlace.set(placeOf(finding), [...(byPlace.get(placeOf(finding)) ?? []), finding])
+  for (const finding of findings)
+    byPlace.set(placeOf(finding), [...(byPlace.get(placeOf(finding)) ?? []), finding])
   return [...byPlace.values()].flatMap(([first, ...duplicates]) => {
     if (first === undefined) return []
     const otherCount = duplicates.filter(({ message }) => message !== first.message).length

@@ -8,7 +8,9 @@ export function tolerant(expanded: readonly MadeSteps[], { mayFail }: Topology):
   return expanded.map(entry => {
     const group = entry.groups.findLast(enclosing => enclosing.mayFail !== undefined)
     const limit: Step['mayFail'] = mayFail === undefined ? limitOf(group) : { group: '', hosts: mayFail }
-    return limit === undefined ? entry : { ...entry, steps: entry.steps.map(step => ({ ...step, mayFail: limit })) }
+    return limit === undefined
+      ? entry
+      : { ...entry, steps: entry.steps.map(step => ({ ...step, mayFail: limit })) }
   })
 }
 

@@ -3,7 +3,7 @@ import type { FactRef } from '../../plan/step.ts'
 
 /** An error in a playbook step. The error becomes a finding, and the step is left out of the plan. */
 export class Mistake extends Error {
-  override readonly name = 'Mistake'
+  override readonly name = 'StepError'
   readonly code: string
   /** Key path relative to the step, such as ['file', 'mode']. Empty for the step as a whole. */
   readonly path: Finding['path']
@@ -21,11 +21,21 @@ export class Mistake extends Error {
 
 /** Thrown when an expression needs a fact that a host has not reported yet. */
 export class Undecided extends Error {
-  override readonly name = 'Undecided'
+  override readonly name = 'UndecidedError'
   /** The query that would provide the fact. Undefined means the `os.machine` query. */
   readonly ask: FactRef | undefined
   constructor(message: string, ask?: FactRef) {
     super(message)
     this.ask = ask
   }
+}
+
+/** Returns the error for a value that has the wrong form (RB0907). */
+export function invalidValue(path: Finding['path'], message: string, help?: string): Mistake {
+  return new Mistake('RB0907', path, message, help)
+}
+
+/** Returns the error for keys that are missing or exclude each other (RB0903). */
+export function invalidKeys(path: Finding['path'], message: string, help?: string): Mistake {
+  return new Mistake('RB0903', path, message, help)
 }

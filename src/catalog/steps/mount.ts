@@ -4,11 +4,19 @@ import type { HostName, Json } from '../../plan/step.ts'
 import type { MountSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { type Action, type Answer, type Deed, goalArguments, scriptOf, type Site } from './action.ts'
-import { Mistake } from './mistake.ts'
+import {
+  goalArguments,
+  scriptOf,
+  scriptOp,
+  type Action,
+  type Answer,
+  type Deed,
+  type Site,
+} from './action.ts'
+import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
 import { DEFAULT_FLAGS, NFS_DEFAULTS, parseFlags, parseNfsSettings } from './mountOptions.ts'
 import { MOUNT_SCRIPT } from './mountScript.ts'
-import { absolute } from './paths.ts'
+import { readPath } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
 
 const LOOK =
@@ -85,18 +93,13 @@ function isNamedOtherwise(source: string): boolean {
 }
 
 function mountDeed(spec: MountSpec, { host, read }: Site, at: Mistake['path']): Deed {
-  const path = absolute(read.text(spec.path, [...at, 'path']), [...at, 'path'])
+  const path = readPath(read, spec.path, [...at, 'path'])
   if (path === '/' || /\s/.test(path))
-    throw new Mistake('RB0907', [...at, 'path'], `'${path}' cannot be mounted on by a step`)
+    throw invalidValue([...at, 'path'], `'${path}' cannot be mounted on by a step`)
   if (spec.state === 'absent') {
     return {
       goal: [{ fact: mountFact.name, host, args: { path }, is: { now: null, boot: null } }],
-      run: [
-        {
-          exec: { argv: ['sh', '-c', MOUNT_SCRIPT, 'runbook-step-mount', path, '', '', ''] },
-          timeoutSeconds: 120,
-        },
-      ],
+      run: [scriptOp(MOUNT_SCRIPT, 'runbook-step-mount', [path, '', '', ''], 120)],
       withinSeconds: 5,
       takes: { p50Seconds: 2, p90Seconds: 30 },
       risk: 'interrupts',
@@ -105,8 +108,7 @@ function mountDeed(spec: MountSpec, { host, read }: Site, at: Mistake['path']): 
   const [source, type] = (['source', 'type'] as const).map(key => {
     const words = spec[key]
     if (words === undefined)
-      throw new Mistake(
-        'RB0903',
+      throw invalidKeys(
         at,
         `a mount needs '${key}'`,
         key === 'type' ? "as mount -t has it, as in 'nfs'" : "what is mounted, as in 'nas:/export/data'",
@@ -120,7 +122,12 @@ function mountDeed(spec: MountSpec, { host, read }: Site, at: Mistake['path']): 
 /** Mounts a file system now and at every boot. All values must be valid fields of /etc/fstab. */
 export function mounted(
   host: HostName,
-  mountSpec: { readonly path: string; readonly source: string; readonly type: string; readonly options: string },
+  mountSpec: {
+    readonly path: string
+    readonly source: string
+    readonly type: string
+    readonly options: string
+  },
 ): Deed {
   const { path, source, type, options } = mountSpec
   const nfs = kindOf(type) === 'nfs' ? parseNfsSettings(options) : {}
@@ -140,14 +147,7 @@ export function mounted(
         },
       },
     ],
-    run: [
-      {
-        exec: {
-          argv: ['sh', '-c', MOUNT_SCRIPT, 'runbook-step-mount', path, source, type, options],
-        },
-        timeoutSeconds: 120,
-      },
-    ],
+    run: [scriptOp(MOUNT_SCRIPT, 'runbook-step-mount', [path, source, type, options], 120)],
     withinSeconds: 5,
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }
@@ -155,7 +155,7 @@ export function mounted(
 
 function word(text: string, at: Mistake['path']): string {
   if (/^[^\s#]+$/.test(text)) return text
-  throw new Mistake('RB0907', at, `'${text}' cannot stand in /etc/fstab`, "one word without blanks and '#'")
+  throw invalidValue(at, `'${text}' is not a valid field of /etc/fstab`, "one word without blanks and '#'")
 }
 
 const answerMounts: Answer = (line, host, estate) => {
@@ -191,12 +191,12 @@ function changesNfsSettings(type: string, before: string, after: string): boolea
 
 export const mount: Action<MountSpec> = {
   title: 'Mount or unmount a file system, now and at boot',
-  does: 'Changes the mount itself, and then its line in /etc/fstab: a mount that fails leaves no line that could stop the next start. systemd is told of the change. New options are applied by a remount.',
+  does: 'Mounts or unmounts first and updates /etc/fstab afterwards, so that a failed mount cannot block the next boot. Then reloads systemd. New options are applied by a remount.',
   care: 'Unmounting interrupts its users. If a remount cannot apply the options, as with most options of NFS, the step fails and says what to do: it never unmounts under running programs.',
   facts: [mountFact],
-  deed: mountDeed,
+  draft: mountDeed,
   touches: draft => ({
     paths: [...goalArguments(draft, 'path'), '/etc/fstab', '/etc/mtab', '/proc/mounts', '/proc/self'],
   }),
-  answer: answerMounts,
+  simulate: answerMounts,
 }

@@ -76,13 +76,19 @@ export function withNotes(expanded: readonly MadeSteps[], playbook: string): rea
         for (const noteHost of placesOf(cause, follower, host)) {
           const onHosts = followers.get(cause) ?? new Map<HostName, Owed[]>()
           followers.set(cause, onHosts)
-          onHosts.set(noteHost, [...(onHosts.get(noteHost) ?? []), owedName(follower, follower.slug, host, playbook)])
+          onHosts.set(noteHost, [
+            ...(onHosts.get(noteHost) ?? []),
+            owedName(follower, follower.slug, host, playbook),
+          ])
         }
   if (followers.size === 0) return expanded
   return expanded.map(entry => {
     const onHosts = followers.get(entry)
     if (onHosts === undefined) return entry
-    return { ...entry, steps: entry.steps.map(step => noting(step, entry.slug, onHosts.get(step.host) ?? [])) }
+    return {
+      ...entry,
+      steps: entry.steps.map(step => noting(step, entry.slug, onHosts.get(step.host) ?? [])),
+    }
   })
 }
 
@@ -122,28 +128,23 @@ export function changeFindings(entry: Entry, entries: readonly Entry[]): readonl
   const restarts = action?.kind === 'service' && (action.state === 'restarted' || action.state === 'reloaded')
   if (spec.onChange === undefined) return []
   const found: Finding[] = []
+  const reject = (message: string, help: string) =>
+    found.push(find('RB0903', [...path, 'onChange'], message, help))
   if (action?.kind === 'service' && !restarts)
-    found.push(
-      find(
-        'RB0903',
-        [...path, 'onChange'],
-        `'onChange' goes with a service that is restarted or reloaded, not with '${action.state}'`,
-        "write 'state: restarted', which also means that it runs",
-      ),
+    reject(
+      `'onChange' goes with a service that is restarted or reloaded, not with '${action.state}'`,
+      "write 'state: restarted', which also means that it runs",
     )
   else if (action !== undefined && !restarts && action.kind !== 'command' && action.kind !== 'reboot')
-    found.push(
-      find(
-        'RB0903',
-        [...path, 'onChange'],
-        `'onChange' goes with command, service and reboot, not with ${action.kind}, which runs whenever it is needed`,
-        "delete 'onChange'",
-      ),
+    reject(
+      `'onChange' goes with command, service and reboot, not with ${action.kind}, which runs whenever it is needed`,
+      "delete 'onChange'",
     )
   const at = entries.indexOf(entry)
   const earlier = entries.slice(0, at)
   for (const [i, name] of spec.onChange.entries()) {
-    const here = [...path, 'onChange', i]
+    const report = (message: string, help: string) =>
+      found.push(find('RB0917', [...path, 'onChange', i], message, help))
     const causes = earlier.filter(other => isCalled(other, name, entry))
     const [cause] = causes
     if (cause === undefined) {
@@ -152,36 +153,28 @@ export function changeFindings(entry: Entry, entries: readonly Entry[]): readonl
         ? 'what follows a change stands after it in the list'
         : suggestion(
             name,
-            [...new Set(earlier.flatMap(other => [other.spec.name, ...other.groups.map(group => group.name)]))],
+            [
+              ...new Set(
+                earlier.flatMap(other => [other.spec.name, ...other.groups.map(group => group.name)]),
+              ),
+            ],
             'steps before it',
           )
-      found.push(find('RB0917', here, `no step before this one is called '${name}'`, help))
+      report(`no step before this one is called '${name}'`, help)
     } else if (causes.every(isStill))
-      found.push(
-        find(
-          'RB0917',
-          here,
-          `'${name}' changes nothing, so nothing can follow from it`,
-          'name a step that does',
-        ),
-      )
-    else if (isReboot(entry) && !causes.some(other => other.spec.hosts.some(host => spec.hosts.includes(host))))
-      found.push(
-        find(
-          'RB0917',
-          here,
-          `'${name}' runs on other hosts, and a host is rebooted only for what was changed there`,
-          'give both the same hosts',
-        ),
+      report(`'${name}' changes nothing, so nothing can follow from it`, 'name a step that does')
+    else if (
+      isReboot(entry) &&
+      !causes.some(other => other.spec.hosts.some(host => spec.hosts.includes(host)))
+    )
+      report(
+        `'${name}' runs on other hosts, and a host is rebooted only for what was changed there`,
+        'give both the same hosts',
       )
     else if (isElsewhere(spec, cause.spec))
-      found.push(
-        find(
-          'RB0917',
-          here,
-          `'${name}' has another place among the steps of products, and may come later`,
-          `give both the same 'before' and 'after', or this one neither`,
-        ),
+      report(
+        `'${name}' has another place among the steps of products, and may come later`,
+        `give both the same 'before' and 'after', or this one neither`,
       )
   }
   return found

@@ -16,7 +16,9 @@ export function parted(
   if (only === undefined) return { chosen: expanded, others: [] }
   const filterSteps = (isSelected: boolean): readonly MadeSteps[] =>
     expanded.flatMap(entry => {
-      const steps = entry.steps.filter(({ host }) => (isNamed(entry, only) && only.hosts.includes(host)) === isSelected)
+      const steps = entry.steps.filter(
+        ({ host }) => (isNamed(entry, only) && only.hosts.includes(host)) === isSelected,
+      )
       return steps.length === 0 ? [] : [{ ...entry, steps }]
     })
   return { chosen: filterSteps(true), others: filterSteps(false) }

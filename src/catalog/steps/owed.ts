@@ -90,7 +90,9 @@ export function afterwards(
     return finished
   }
   if (result === undefined) return undefined
-  return 'finish' in result ? { ...result, finish: now => handleExit(result.finish(now), now) } : handleExit(result, estate)
+  return 'finish' in result
+    ? { ...result, finish: now => handleExit(result.finish(now), now) }
+    : handleExit(result, estate)
 }
 
 export const answerOwed: Model = (line, host, estate, within) => {

@@ -6,7 +6,7 @@ import { exit } from '../os/model.ts'
 import { member } from '../os/text.ts'
 import { type Action, type Answer, type Deed, goalArguments, scriptOf, type Site } from './action.ts'
 import { answerUpgrades, upgradeDeed, upgradesFact, versionsFact } from './upgrade.ts'
-import { Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
 import { wantedFact } from './reboot.ts'
 
 /** Installs packages, and retries once after refreshing the index. `--no-remove` stops apt from removing a conflicting Docker Engine. */
@@ -70,10 +70,9 @@ function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site,
   const names = read.list(spec.names, [...at, 'names'])
   for (const [i, name] of names.entries()) {
     if (!/^[A-Za-z0-9][A-Za-z0-9.+:_-]*(=[A-Za-z0-9.+:~_-]+)?$/.test(name))
-      throw new Mistake(
-        'RB0907',
+      throw invalidValue(
         [...at, 'names', i],
-        `'${name}' is no package`,
+        `'${name}' is not a valid package name`,
         "a name, or name=version as in 'chrony=4.3-2'",
       )
   }
@@ -81,14 +80,13 @@ function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site,
     spec.upgrade !== undefined &&
     (names.length > 0 || spec.state !== 'present' || spec.replaces !== undefined)
   )
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       at,
       "'upgrade' stands alone",
       "delete the other keys, or write 'state: latest' for some packages",
     )
   if (spec.upgrade === undefined && names.length === 0)
-    throw new Mistake('RB0903', at, 'no package is named', "add 'names', or 'upgrade: all'")
+    throw invalidKeys(at, 'no package is named', "add 'names', or 'upgrade: all'")
   const takes = { p50Seconds: 15, p90Seconds: 120 }
   if (spec.upgrade !== undefined)
     return {
@@ -100,8 +98,7 @@ function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site,
   const replaced = read.list(spec.replaces ?? [], [...at, 'replaces'])
   for (const [i, name] of replaced.entries())
     if (!isWanted || !/^[A-Za-z0-9][A-Za-z0-9.+_-]*$/.test(name))
-      throw new Mistake(
-        'RB0907',
+      throw invalidValue(
         [...at, 'replaces', i],
         `'${name}' cannot be replaced`,
         'the name of a package, which goes when the others come',
@@ -126,7 +123,13 @@ function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site,
         exec: isWanted
           ? { argv: install }
           : {
-              argv: ['sh', '-c', REMOVE, 'runbook-step-remove', ...names.map(entry => entry.replace(/=.*/, ''))],
+              argv: [
+                'sh',
+                '-c',
+                REMOVE,
+                'runbook-step-remove',
+                ...names.map(entry => entry.replace(/=.*/, '')),
+              ],
             },
         timeoutSeconds: 1_200,
       },
@@ -141,7 +144,9 @@ function packageDeed(spec: PackageSpec, { host, read, facts = new Map() }: Site,
 function touchedByPackages(draft: Deed): Touches {
   const upgraded = draft.goal.flatMap(({ args }) => (member(args, 'packages') ?? []) as readonly string[])
   return {
-    names: [...new Set([...goalArguments(draft, 'name'), ...upgraded.map(entry => entry.replace(/[:=].*/, ''))])],
+    names: [
+      ...new Set([...goalArguments(draft, 'name'), ...upgraded.map(entry => entry.replace(/[:=].*/, ''))]),
+    ],
     facts: [upgradesFact.name, versionsFact.name, wantedFact.name],
     addsUnknown: true,
     programs: { spare: [] },
@@ -183,11 +188,11 @@ const answerPackages: Answer = (line, host, estate) => {
 
 export const packages: Action<PackageSpec> = {
   title: 'Install, upgrade or remove packages',
-  does: 'Uses apt, dnf or yum, whichever the host has, without asking questions. Removes nothing that is not named: if something else would have to go, the step fails. For upgrades the plan reads the package sources, without changing what the host knows of them, and names each package with both versions; exactly those are installed.',
+  does: 'Uses apt, dnf or yum, whichever the host has, without asking questions. Removes nothing that is not named: if something else would have to go, the step fails. For upgrades, the plan lists each package with its old and new version, without updating the package index of the host. Exactly those versions are installed.',
   care: 'Packages may restart their own services. `upgrade` leaves the Docker Engine to `docker.version`. Upgrades with dnf and yum were written by their documentation, not tried.',
   facts: [upgradesFact, versionsFact],
-  deed: packageDeed,
+  draft: packageDeed,
   touches: touchedByPackages,
   deletesData: spec => spec.state === 'absent' || (spec.replaces ?? []).length > 0,
-  answer: answerPackages,
+  simulate: answerPackages,
 }

@@ -3,8 +3,8 @@ import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { APT } from '../os/apt.ts'
 import { exit } from '../os/model.ts'
 import { shown } from '../os/text.ts'
-import { type Action, type Answer, type Deed, scriptOf, type Site } from './action.ts'
-import { Mistake, Undecided } from './mistake.ts'
+import { scriptOf, scriptOp, type Action, type Answer, type Deed, type Site } from './action.ts'
+import { invalidKeys, invalidValue, Mistake, Undecided } from './mistake.ts'
 import { fileSays, pathFact } from './paths.ts'
 import { upgradesFact, versionsFact } from './upgrade.ts'
 
@@ -34,12 +34,7 @@ function packageSourceDeed(spec: PackageSourceSpec, { host, read }: Site, at: Mi
   const isRedHat = RED_HAT.test(shown(machine['distribution']))
   const name = read.text(spec.name, [...at, 'name'])
   if (!/^[a-z0-9][a-z0-9-]*$/.test(name))
-    throw new Mistake(
-      'RB0907',
-      [...at, 'name'],
-      `'${name}' cannot name a source`,
-      'small letters, digits and -',
-    )
+    throw invalidValue([...at, 'name'], `'${name}' cannot name a source`, 'small letters, digits and -')
   const file = isRedHat ? `/etc/yum.repos.d/${name}.repo` : `/etc/apt/sources.list.d/${name}.list`
   const key = isRedHat ? `/etc/pki/rpm-gpg/RPM-GPG-KEY-${name}` : `/etc/apt/keyrings/${name}.asc`
   const takes = { p50Seconds: 5, p90Seconds: 60 }
@@ -50,25 +45,19 @@ function packageSourceDeed(spec: PackageSourceSpec, { host, read }: Site, at: Mi
       withinSeconds: 5,
       takes,
     }
-  if (spec.url === undefined) throw new Mistake('RB0903', at, "a package source needs 'url'")
+  if (spec.url === undefined) throw invalidKeys(at, "a package source needs 'url'")
   const url = read.text(spec.url, [...at, 'url'])
   if (!/^(https?|file):\/\/?[^\s/]\S*$/.test(url))
-    throw new Mistake(
-      'RB0907',
-      [...at, 'url'],
-      `'${url}' is no address`,
-      'it begins with https:// or http://',
-    )
+    throw invalidValue([...at, 'url'], `'${url}' is no address`, 'it begins with https:// or http://')
   const readWords = (given: readonly string[], part: 'suites' | 'components'): readonly string[] =>
     read.list(given, [...at, part]).map((word, i) => {
       if (/^[A-Za-z0-9.][A-Za-z0-9._/-]*$/.test(word)) return word
-      throw new Mistake('RB0907', [...at, part, i], `'${word}' is none`, 'one word')
+      throw invalidValue([...at, part, i], `'${word}' is none`, 'one word')
     })
   const suites = readWords(spec.suites ?? [], 'suites')
   const components = readWords(spec.components ?? ['main'], 'components')
   if (!isRedHat && suites.length === 0)
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       at,
       "Debian and Ubuntu need 'suites'",
       "as in [bookworm], or ['./'] for a folder of packages",
@@ -93,7 +82,7 @@ function packageSourceDeed(spec: PackageSourceSpec, { host, read }: Site, at: Mi
     goal: files.map(({ path, content }): Check => fileSays({ path, mode: '0644' }, content, host)),
     run: [
       ...files.map(({ path, content }): Op => ({ write: path, content, mode: '0644' })),
-      { exec: { argv: ['sh', '-c', READ, NAME, file, name] }, timeoutSeconds: 600 },
+      scriptOp(READ, NAME, [file, name], 600),
     ],
     withinSeconds: 5,
     takes,
@@ -105,14 +94,14 @@ const answerSources: Answer = line => (scriptOf(line)?.name === NAME ? exit(0) :
 
 export const packageSource: Action<PackageSourceSpec> = {
   title: 'Add or remove a package source',
-  does: 'Writes the source and its key for apt, dnf or yum, and reads its index. A source that cannot be read is taken away again.',
+  does: 'Writes the repository definition and its signing key for apt, dnf or yum, and fetches its index. If that fails, the definition is removed again.',
   care: 'Without `key`, apt refuses most sources, and dnf and yum install packages that nobody signed. What dnf and yum do was taken from their documentation, not tried.',
-  deed: packageSourceDeed,
+  draft: packageSourceDeed,
   touches: () => ({
     goalPaths: true,
     facts: [upgradesFact.name, versionsFact.name],
     paths: ['/var/lib/apt/lists', '/var/cache/dnf', '/var/cache/yum'],
   }),
   deletesData: spec => spec.state === 'absent',
-  answer: answerSources,
+  simulate: answerSources,
 }

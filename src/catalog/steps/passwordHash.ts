@@ -3,7 +3,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check, Json, Op, Value } from '../../plan/step.ts'
 import { exit } from '../os/model.ts'
 import { member, textArg } from '../os/text.ts'
-import { type Answer, scriptOf } from './action.ts'
+import { parseComparison, scriptOf, type Answer } from './action.ts'
 import { Mistake } from './mistake.ts'
 import { pretend, pretended } from './pretend.ts'
 
@@ -45,11 +45,7 @@ export const passwordFact: Fact<'same' | 'other'> = {
     argv: ['sh', '-c', LOOK, LOOK_NAME, textArg(args, 'name')],
     stdin: (member(args, 'hash') ?? '') as unknown as Value,
   }),
-  parse({ code, stdout }) {
-    const output = stdout.trim()
-    if (code !== 0) return undefined
-    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
-  },
+  parse: parseComparison,
 }
 
 /** Returns the check and the operation that set a password hash. @throws StepError unless `value` is a secret or a reference to one */

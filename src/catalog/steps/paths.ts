@@ -5,9 +5,10 @@ import type { Check, Json, Op, Value } from '../../plan/step.ts'
 import { exit } from '../os/model.ts'
 import { member, textArg } from '../os/text.ts'
 import { type Answer, scriptOf, type Site } from './action.ts'
-import { Mistake } from './mistake.ts'
+import { invalidValue, Mistake } from './mistake.ts'
 import { hasUser, pretend, pretended } from './pretend.ts'
 import { pathTells, thereTells } from './tells.ts'
+import type { Reader } from './words.ts'
 
 const SAME =
   'stat -c "%F|%a|%U|%G" -- "$1" || exit; if [ "$(sha256sum)" = "$(sha256sum <"$1")" ]; then echo same; else echo other; fi'
@@ -124,20 +125,13 @@ export function placing(
 ): Placing {
   const mode = spec.mode === undefined ? defaultMode : read.text(spec.mode, [...at, 'mode'])
   if (!/^[0-7]{3,4}$/.test(mode))
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       [...at, 'mode'],
-      `'${mode}' is no file mode`,
+      `'${mode}' is not a valid file mode`,
       "three or four octal digits in quotes, as in '0644'",
     )
-  const owner =
-    spec.owner === undefined
-      ? undefined
-      : accountName(read.text(spec.owner, [...at, 'owner']), [...at, 'owner'])
-  const group =
-    spec.group === undefined
-      ? undefined
-      : accountName(read.text(spec.group, [...at, 'group']), [...at, 'group'])
+  const owner = spec.owner === undefined ? undefined : readAccountName(read, spec.owner, [...at, 'owner'])
+  const group = spec.group === undefined ? undefined : readAccountName(read, spec.group, [...at, 'group'])
   return {
     path: validatePath(read.text(spec.path, [...at, 'path']), [...at, 'path']),
     mode: mode.padStart(4, '0'),
@@ -150,31 +144,32 @@ export function placing(
 export function absolute(path: string, at: Mistake['path']): string {
   const trimmed = path.length > 1 ? path.replace(/\/+$/, '') : path
   if (/^\/[^\u0000-\u001f]*$/.test(trimmed) && !/(^|\/)\.{1,2}(\/|$)|\/\//.test(trimmed)) return trimmed
-  throw new Mistake(
-    'RB0907',
-    at,
-    `'${path}' is no plain absolute path`,
-    "begin at '/', without '..', '.' and '//'",
-  )
+  throw invalidValue(at, `'${path}' is not a plain absolute path`, "begin at '/', without '..', '.' and '//'")
 }
 
 /** Like `validateAbsolutePath`, but rejects a trailing slash, which would name a folder. */
 export function absoluteFile(path: string, at: Mistake['path']): string {
   if (!path.endsWith('/')) return absolute(path, at)
-  throw new Mistake(
-    'RB0907',
+  throw invalidValue(
     at,
     `'${path}' is the path of a folder, and not that of a file`,
     `write the whole path of the file, as in ${path}NAME`,
   )
 }
 
+export function readPath(read: Reader, text: string, at: Mistake['path']): string {
+  return absolute(read.text(text, at), at)
+}
+
+export function readAccountName(read: Reader, text: string, at: Mistake['path']): string {
+  return accountName(read.text(text, at), at)
+}
+
 export function accountName(name: string, at: Mistake['path']): string {
   if (/^[A-Za-z_][A-Za-z0-9_.-]{0,31}\$?$/.test(name)) return name
-  throw new Mistake(
-    'RB0907',
+  throw invalidValue(
     at,
-    `'${name}' is no name of a user or group`,
+    `'${name}' is not a valid user or group name`,
     'names, not numbers: letters, digits, _ . -',
   )
 }
@@ -237,7 +232,8 @@ export const answerPaths: Answer = (line, host, estate) => {
     const status = statLine(path)
     if (status === undefined) return missing(path)
     const content = files[path]?.content
-    if (content === undefined) return exit(0, script.name === 'runbook-step-same' ? `${status}other\n` : status)
+    if (content === undefined)
+      return exit(0, script.name === 'runbook-step-same' ? `${status}other\n` : status)
     if (script.name === 'runbook-step-same')
       return exit(0, `${status}${content === line.stdin ? 'same' : 'other'}\n`)
     return exit(0, `${status}${sumOf(content)}  -\n`)

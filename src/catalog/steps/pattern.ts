@@ -1,5 +1,5 @@
 import { shown } from './data.ts'
-import { Mistake } from './mistake.ts'
+import { invalidValue, Mistake } from './mistake.ts'
 import { stepTool } from './tools.ts'
 
 /** Compiles an RE2 pattern into a test for one line. @throws StepError if the pattern is invalid or contains a line break */
@@ -12,8 +12,7 @@ export function linePattern(pattern: string, at: Mistake['path']): (line: string
     return line => compiled.matcher(line).find()
   } catch (error) {
     if (!(error instanceof RE2JSException)) throw error
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       at,
       `'${shown(pattern)}' is no pattern: ${error.message}`,
       'patterns are those of RE2: no look-around, no back references',

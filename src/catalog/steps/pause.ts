@@ -23,8 +23,8 @@ function pauseDeed(spec: PauseSpec, { host, slug, read }: Site, at: Mistake['pat
 
 export const pause: Action<PauseSpec> = {
   title: 'Wait for a person',
-  does: 'Asks a question. Only the answer `yes` continues; it is remembered on the host unless `always` is set. If nobody is there to answer, the run ends with exit code 19.',
-  care: 'Changes nothing but that memory.',
-  deed: pauseDeed,
+  does: 'Asks the operator a question and continues only on `yes`. The answer is stored on the host unless `always` is set. If nobody can be asked, the run ends with exit code 19.',
+  care: 'Changes nothing except the stored answer.',
+  draft: pauseDeed,
   touches: () => ({}),
 }

@@ -1,3 +1,4 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { ProductSteps } from '../product.ts'
@@ -39,9 +40,7 @@ export function place(
   const groups = new Map<string, MadeSteps[]>()
   for (const entry of expanded) {
     const key = JSON.stringify([entry.spec.after ?? null, entry.spec.before ?? null])
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [entry])
-    else group.push(entry)
+    getOrCompute(groups, key, () => []).push(entry)
   }
   // Insert steps with `before` or `after` first, so that steps without a position also come after them.
   const ordered = [...groups.values()].sort((a, b) => Number(isLast(a)) - Number(isLast(b)))
@@ -139,7 +138,9 @@ function put(
     const hosts = new Set(stage.steps.map(({ host }) => host))
     const sameHosts = isSame([...hosts], [...previous.keys()])
     const predecessors = previous.size === 0 ? entry : idsOf([...previous.values()])
-    const needs = sameHosts ? [] : graph.gathered(predecessors, hosts.size, () => barrier('before', stage, predecessors))
+    const needs = sameHosts
+      ? []
+      : graph.gathered(predecessors, hosts.size, () => barrier('before', stage, predecessors))
     const last = new Map<HostName, Step>()
     for (const step of stage.steps) {
       const predecessor = last.get(step.host) ?? (sameHosts ? previous.get(step.host) : undefined)
@@ -243,16 +244,15 @@ class Graph {
   #behind(ids: readonly StepId[]): ReadonlySet<StepId> {
     const followers = new Map<StepId, StepId[]>()
     for (const { id, needs } of this.#steps.values())
-      for (const need of needs) {
-        const known = followers.get(need)
-        if (known === undefined) followers.set(need, [id])
-        else known.push(id)
-      }
+      for (const need of needs) getOrCompute(followers, need, () => []).push(id)
     return reached(ids, id => followers.get(id) ?? [])
   }
 }
 
-function reached(ids: readonly StepId[], neighboursOf: (id: StepId) => readonly StepId[]): ReadonlySet<StepId> {
+export function reached(
+  ids: readonly StepId[],
+  neighboursOf: (id: StepId) => readonly StepId[],
+): ReadonlySet<StepId> {
   const seen = new Set<StepId>()
   const pending = [...ids]
   for (let id = pending.pop(); id !== undefined; id = pending.pop())

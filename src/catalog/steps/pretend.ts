@@ -55,6 +55,8 @@ export function hasUser(estate: Estate, host: string, name: string): boolean {
 export function pretend(estate: Estate, host: string): Pretended {
   const simulatedHost = estate.hosts[host]
   if (simulatedHost === undefined) throw new Error(`the estate has no host ${host}`)
-  simulatedHost.state['steps'] ??= structuredClone(fresh) as unknown as NonNullable<(typeof simulatedHost.state)[string]>
+  simulatedHost.state['steps'] ??= structuredClone(fresh) as unknown as NonNullable<
+    (typeof simulatedHost.state)[string]
+  >
   return simulatedHost.state['steps'] as unknown as Pretended
 }

@@ -5,8 +5,8 @@ import type { FileSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { member, textArg } from '../os/text.ts'
 import { type Answer, type Deed, scriptOf, type Site } from './action.ts'
-import { Mistake, Undecided } from './mistake.ts'
-import { absolute } from './paths.ts'
+import { invalidValue, Mistake, Undecided } from './mistake.ts'
+import { readPath } from './paths.ts'
 import type { Put } from './puts.ts'
 
 const NAME = 'runbook-step-others'
@@ -88,7 +88,7 @@ export function pruneDeed(
   { host, read, facts = new Map(), puts }: Site,
   at: Mistake['path'],
 ): Deed {
-  const path = absolute(read.text(rawPath, [...at, 'path']), [...at, 'path'])
+  const path = readPath(read, rawPath, [...at, 'path'])
   if (puts === undefined && read.unseen === undefined)
     throw new Undecided(`what other steps put into ${path} is told by ${host}`)
   const keep = allowedIn(path, copiedNames, puts ?? [], at)
@@ -102,8 +102,7 @@ export function pruneDeed(
   if (!answer) throw new Undecided(`what else is in ${path} is told by ${host}`, ref)
   const { others } = answer
   if (others.length > MOST)
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       [...at, 'prune'],
       `more than ${MOST} other files are in ${path} on ${host}, and would be removed`,
       'name a folder that has nothing but these files, or remove them by hand',

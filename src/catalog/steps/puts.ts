@@ -16,7 +16,9 @@ const open: ReadonlySet<string> = new Set(['step.unpacked', 'step.git'])
 
 /** Returns the paths that the steps create on a host, or undefined if a path depends on an unknown fact. */
 export function putsOn(host: HostName, expanded: readonly MadeSteps[]): readonly Put[] | undefined {
-  const pathsByStep = expanded.flatMap(entry => entry.steps.filter(step => step.host === host).map(step => putsOf(step, entry)))
+  const pathsByStep = expanded.flatMap(entry =>
+    entry.steps.filter(step => step.host === host).map(step => putsOf(step, entry)),
+  )
   return pathsByStep.includes(undefined) ? undefined : pathsByStep.flatMap(paths => paths ?? [])
 }
 

@@ -9,7 +9,7 @@ import { duringOf } from '../docker/upgrade.ts'
 import { swarmIn } from '../swarm/swarmIn.ts'
 import { osOf } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { type Action, type Deed, scriptOf, type Site } from './action.ts'
+import { scriptOf, scriptOp, type Action, type Deed, type Site } from './action.ts'
 import { mountFact } from './mount.ts'
 import { noteOnTwin } from './owed.ts'
 import { pretend } from './pretend.ts'
@@ -74,10 +74,7 @@ function rebootDeed({ withinSeconds }: RebootSpec, { host, due }: Site): Deed {
   const isUp = { fact: upFact.name, host, is: { up: true } }
   const settled = [nothingOwed(host, step), isUp]
   const run: readonly Op[] = [
-    {
-      exec: { argv: ['sh', '-c', REBOOT, REBOOT_NAME, step, { run: 'id' }] },
-      timeoutSeconds: 120,
-    },
+    scriptOp(REBOOT, REBOOT_NAME, [step, { run: 'id' }], 120),
     { await: settled, withinSeconds },
   ]
   return {
@@ -154,13 +151,13 @@ const answerReboot: Model = (line, host, estate, within) => {
 
 export const reboot: Action<RebootSpec> = {
   title: 'Reboot a host',
-  does: 'Starts the host anew if the system asks for it, as after a kernel upgrade, or with `onChange` if one of those steps has changed something. Done when the host has started again and is up. A reboot by anybody else counts as well.',
+  does: 'Reboots the host if the operating system requests it, as after a kernel upgrade, or if a step under `onChange` has changed something. Waits until the host is up again. A manual reboot counts as well.',
   care: 'Everything on the host is away for minutes. Members of a group go one after another, and only while the others have a majority.',
   facts: [wantedFact, upFact],
-  deed: rebootDeed,
+  draft: rebootDeed,
   touches: () => ({
     facts: ['os.service', mountFact.name, sysctlFact.name, systemFact.name, wantedFact.name],
     programs: { spare: [] },
   }),
-  answer: answerReboot,
+  simulate: answerReboot,
 }

@@ -1,7 +1,7 @@
 import { forget, nothingOwed, OWED_PLACE } from '../../plan/owed.ts'
 import type { Change, Op } from '../../plan/step.ts'
 import type { Model } from '../../twin/estate.ts'
-import { type Deed, scriptOf, type Site } from './action.ts'
+import { scriptOf, scriptOp, type Deed, type Site } from './action.ts'
 import type { Due } from './onChange.ts'
 import { afterwards, settle } from './owed.ts'
 
@@ -30,21 +30,7 @@ export function restartDeed(
   const elsewhere = on.filter(noteHost => noteHost !== host)
   const settled = on.map(noteHost => nothingOwed(noteHost, step))
   const restart = (verb: string): readonly Op[] => [
-    {
-      exec: {
-        argv: [
-          'sh',
-          '-c',
-          RESTART,
-          RESTART_NAME,
-          verb,
-          name,
-          elsewhere.length > 0 ? 'elsewhere' : 'here',
-          step,
-        ],
-      },
-      timeoutSeconds: 180,
-    },
+    scriptOp(RESTART, RESTART_NAME, [verb, name, elsewhere.length > 0 ? 'elsewhere' : 'here', step], 180),
     ...elsewhere.map(noteHost => forget(noteHost, step)),
   ]
   const undo: Change = { goal: settled, run: restart(undoing[state]), withinSeconds: 10 }

@@ -7,38 +7,38 @@ import { linePattern } from './pattern.ts'
 
 /** Reports `line` steps that remove each other's lines, or that edit a file which another step overwrites. */
 export function rivalLines(expanded: readonly MadeSteps[]): readonly Finding[] {
-  const edits = expanded.flatMap(one =>
-    one.steps.flatMap(({ host, goal }) =>
+  const edits = expanded.flatMap(entry =>
+    entry.steps.flatMap(({ host, goal }) =>
       goal.flatMap(check =>
-        check.fact === 'step.line' ? [{ one, check, place: `${host} ${textArg(check.args, 'path')}` }] : [],
+        check.fact === 'step.line' ? [{ entry, check, place: `${host} ${textArg(check.args, 'path')}` }] : [],
       ),
     ),
   )
   if (edits.length === 0) return []
   const writers = new Map<string, MadeSteps>()
-  for (const one of expanded)
+  for (const entry of expanded)
     for (const { host, run } of one.steps)
-      for (const op of run) if ('write' in op) writers.set(`${host} ${op.replaces ?? op.write}`, one)
+      for (const op of run) if ('write' in op) writers.set(`${host} ${op.replaces ?? op.write}`, entry)
   const byPlace = new Map<string, (typeof edits)[number][]>()
   for (const edit of edits) byPlace.set(edit.place, [...(byPlace.get(edit.place) ?? []), edit])
   const found = new Map<MadeSteps, Finding>()
-  const report = (one: MadeSteps, message: string, help: string): void => {
-    if (!found.has(one)) found.set(one, find('RB0916', one.path, message, help))
+  const report = (entry: MadeSteps, message: string, help: string): void => {
+    if (!found.has(entry)) found.set(entry, find('RB0916', entry.path, message, help))
   }
-  for (const { one, check, place } of edits) {
+  for (const { entry, check, place } of edits) {
     const path = textArg(check.args, 'path')
     const writer = writers.get(place)
     if (writer !== undefined)
       report(
-        one,
+        entry,
         `it edits ${path}, which '${writer.spec.name}' writes whole: each apply would change the file twice`,
-        'have the line in that text',
+        'add the line to the content of that step',
       )
-    const other = byPlace.get(place)?.find(edit => edit.one !== one && takesOut(edit.check, check))
+    const other = byPlace.get(place)?.find(edit => edit.entry !== entry && takesOut(edit.check, check))
     if (other !== undefined)
       report(
-        one,
-        `'${other.one.spec.name}' takes its line out of ${path} again: each apply would change the file twice`,
+        entry,
+        `'${other.entry.spec.name}' takes its line out of ${path} again: each apply would change the file twice`,
         "let 'match' of each find its own line alone",
       )
   }

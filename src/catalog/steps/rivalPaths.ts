@@ -31,14 +31,14 @@ export function rivalPaths(expanded: readonly MadeSteps[]): readonly Finding[] {
   return [...twoWays(goals), ...takenAway(goals)].map(finding => ({ ...finding, severity: 'warning' }))
 }
 
-function wishesOf(one: MadeSteps): readonly Wish[] {
+function wishesOf(entry: MadeSteps): readonly Wish[] {
   // A step with `onChange` does not run on every apply.
-  if (one.spec.onChange !== undefined) return []
+  if (entry.spec.onChange !== undefined) return []
   return one.steps.flatMap(({ goal }) =>
     goal.flatMap(({ fact, host, args, is }): readonly Wish[] => {
       const path = member(args, 'path')
       return makes.has(fact) && typeof path === 'string'
-        ? [{ one, host, path: path.replace(/(?<=.)\/$/, ''), is }]
+        ? [{ entry, host, path: path.replace(/(?<=.)\/$/, ''), is }]
         : []
     }),
   )
@@ -49,16 +49,16 @@ function twoWays(goals: readonly Wish[]): readonly Finding[] {
   const found = new Map<MadeSteps, Finding>()
   for (const pathGoal of goals)
     for (const attribute of traits) {
-      const { one, host, path, is } = pathGoal
+      const { entry, host, path, is } = pathGoal
       const value = member(is, attribute)
       if (value === undefined) continue
       const key = JSON.stringify([host, path, attribute])
       const before = first.get(key)
       const other = member(before?.is, attribute)
       if (before === undefined) first.set(key, pathGoal)
-      else if (before.one !== one && other !== value && !found.has(one)) {
-        const message = `it wants ${path} with ${attribute} ${shown(value)}, and '${before.one.name}' with ${shown(other)}: each apply would change it twice`
-        found.set(one, find('RB0916', one.path, message, 'say it in one step'))
+      else if (before.entry !== entry && other !== value && !found.has(entry)) {
+        const message = `it wants ${path} with ${attribute} ${shown(value)}, and '${before.entry.name}' with ${shown(other)}: each apply would change it twice`
+        found.set(entry, find('RB0916', entry.path, message, 'set it in one step only'))
       }
     }
   return [...found.values()]
@@ -71,14 +71,14 @@ function takenAway(goals: readonly Wish[]): readonly Finding[] {
   )
   const found = new Map<MadeSteps, Finding>()
   if (removals.size === 0) return []
-  for (const { one, host, path, is } of goals) {
+  for (const { entry, host, path, is } of goals) {
     if (is === null) continue
     for (let ancestor = path; ancestor !== ''; ancestor = ancestor.slice(0, ancestor.lastIndexOf('/'))) {
       const remover = removals.get(keyOf(host, ancestor))
-      if (remover === undefined || found.has(remover.one)) continue
-      const message = `it removes ${ancestor}, and '${one.name}' makes ${path}: each apply would do both`
+      if (remover === undefined || found.has(remover.entry)) continue
+      const message = `it removes ${ancestor}, and '${entry.name}' makes ${path}: each apply would do both`
       const help = 'delete one of the two; what is needed only for a while is made and removed by one command'
-      found.set(remover.one, find('RB0916', remover.one.path, message, help))
+      found.set(remover.entry, find('RB0916', remover.entry.path, message, help))
     }
   }
   return [...found.values()]

@@ -41,7 +41,8 @@ export function rules(topology: Topology): readonly Finding[] {
   const nameErrors = [...misnamed(topology), ...bareReferences(entries, topology)]
   if (nameErrors.length > 0) return nameErrors
   const factErrors = factMistakes(topology)
-  if (factErrors.length > 0) return factErrors.map(error => find(error.code, error.path, error.message, error.help))
+  if (factErrors.length > 0)
+    return factErrors.map(error => find(error.code, error.path, error.message, error.help))
   const language = languageFor(topology)
   const groups = groupsOf(steps)
   const typeErrors = [...groups, ...entries].flatMap(entry => typeFindings(entry, language))
@@ -58,7 +59,9 @@ export function rules(topology: Topology): readonly Finding[] {
     ...entries.flatMap(findUnderstatedRisk),
     ...typeErrors,
     ...expansionErrors,
-    ...brokenValues(topology).filter(finding => !expansion.findings.some(other => placeOf(other) === placeOf(finding))),
+    ...brokenValues(topology).filter(
+      finding => !expansion.findings.some(other => placeOf(other) === placeOf(finding)),
+    ),
     ...rivals(expansion),
   ]
 }
@@ -67,7 +70,8 @@ export function rules(topology: Topology): readonly Finding[] {
 function rivals({ made: expanded, undecided }: Making): readonly Finding[] {
   const undecidedPaths = new Set(undecided.map(({ path }) => keyOf(path)))
   const unconditional = expanded.filter(
-    entry => !undecidedPaths.has(keyOf(entry.path)) && entry.steps.every(({ onlyFor, given }) => !onlyFor && !given),
+    entry =>
+      !undecidedPaths.has(keyOf(entry.path)) && entry.steps.every(({ onlyFor, given }) => !onlyFor && !given),
   )
   const conflicts = [...rivalTexts(unconditional), ...rivalLines(unconditional), ...rivalPaths(unconditional)]
   // Steps that disagree on a file's content often disagree on its mode too. Report each step once.
@@ -76,19 +80,19 @@ function rivals({ made: expanded, undecided }: Making): readonly Finding[] {
 }
 
 function rivalTexts(expanded: readonly MadeSteps[]): readonly Finding[] {
-  const first = new Map<string, { readonly one: MadeSteps; readonly text: string }>()
+  const first = new Map<string, { readonly entry: MadeSteps; readonly text: string }>()
   const found = new Map<MadeSteps, Finding>()
-  for (const one of expanded)
-    for (const { host, run } of one.steps)
+  for (const entry of expanded)
+    for (const { host, run } of entry.steps)
       for (const op of run) {
         if (!('write' in op)) continue
         const path = op.replaces ?? op.write
         const [place, text] = [`${host} ${path}`, JSON.stringify(op.content)]
         const before = first.get(place)
-        if (before === undefined) first.set(place, { one, text })
-        else if (before.text !== text && before.one !== one && !found.has(one)) {
-          const message = `it writes another text to ${path} than '${before.one.spec.name}': each apply would change the file twice`
-          found.set(one, find('RB0916', one.path, message, 'write the file in one step'))
+        if (before === undefined) first.set(place, { entry, text })
+        else if (before.text !== text && before.entry !== entry && !found.has(entry)) {
+          const message = `it writes another text to ${path} than '${before.entry.spec.name}': each apply would change the file twice`
+          found.set(entry, find('RB0916', entry.path, message, 'write the file in one step'))
         }
       }
   return [...found.values()]
@@ -238,46 +242,34 @@ function groupFindings(spec: StepSpec, path: Path): readonly Finding[] {
 
 function shapeFindings(spec: StepSpec, path: Path): readonly Finding[] {
   const found: Finding[] = []
+  const report = (code: string, keys: Path, message: string, help?: string) =>
+    found.push(find(code, [...path, ...keys], message, help))
   const kinds = [...spec.actions, ...(spec.whole ?? [])].map(({ kind }) => kind)
   const [action] = spec.actions
   if (kinds.length === 0)
-    found.push(
-      find(
-        'RB0901',
-        path,
-        `step '${spec.name}' does nothing`,
-        'name one action, as in file, command or package',
-      ),
+    report(
+      'RB0901',
+      [],
+      `step '${spec.name}' does nothing`,
+      'name one action, as in file, command or package',
     )
   else if (kinds.length > 1)
-    found.push(
-      find(
-        'RB0901',
-        [...path, kinds[1] ?? ''],
-        `step '${spec.name}' has ${kinds.length} actions: ${kinds.join(', ')}`,
-        'make a step of each',
-      ),
+    report(
+      'RB0901',
+      [kinds[1] ?? ''],
+      `step '${spec.name}' has ${kinds.length} actions: ${kinds.join(', ')}`,
+      'write a separate step for each',
     )
   for (const key of ['atOnce', 'mayFail', 'drain'] as const)
     if (spec[key] !== undefined)
-      found.push(
-        find(
-          'RB0903',
-          [...path, key],
-          `'${key}' goes with 'steps'`,
-          'put the steps that it is meant for into a group',
-        ),
-      )
-  if (spec.hosts.length === 0)
-    found.push(find('RB0914', [...path, 'hosts'], `no host is meant by step '${spec.name}'`))
+      report('RB0903', [key], `'${key}' goes with 'steps'`, 'put the steps that it is meant for into a group')
+  if (spec.hosts.length === 0) report('RB0914', ['hosts'], `no host is meant by step '${spec.name}'`)
   if (action?.kind === 'download' && action.sha256 === undefined && action.extract === undefined)
-    found.push(
-      find(
-        'RB0919',
-        [...path, 'download'],
-        `nothing tells whether '${spec.name}' fetches what is meant`,
-        "add 'sha256'",
-      ),
+    report(
+      'RB0919',
+      ['download'],
+      `nothing tells whether '${spec.name}' fetches what is meant`,
+      "add 'sha256'",
     )
   const isOpaque =
     action?.kind === 'command' &&
@@ -286,13 +278,11 @@ function shapeFindings(spec: StepSpec, path: Path): readonly Finding[] {
     action.creates === undefined &&
     action.unless === undefined
   if (isOpaque)
-    found.push(
-      find(
-        'RB0913',
-        [...path, 'command'],
-        `nothing tells whether '${spec.name}' is needed: opaque, runs every time`,
-        "add 'goal', 'creates' or 'unless'",
-      ),
+    report(
+      'RB0913',
+      ['command'],
+      `nothing tells whether '${spec.name}' is needed: opaque, runs every time`,
+      "add 'goal', 'creates' or 'unless'",
     )
   return found
 }
@@ -337,8 +327,8 @@ function typeFindings({ spec, path, groups }: Entry, plain: Language): readonly 
             throw new Mistake(
               'RB0906',
               full,
-              'a secret cannot stand here, where it would be seen by others',
-              "secrets may stand in a command's env and stdin, in a file's content and in a template's variables",
+              'a secret is not allowed here, because others could see it',
+              "secrets are allowed in a command's env and stdin, in a file's content and in a template's variables",
             )
         }
       })

@@ -1,5 +1,5 @@
 import type { LocalFile } from '../../playbook/topology.ts'
-import type { Deed, Site } from './action.ts'
+import { scriptOp, type Deed, type Site } from './action.ts'
 import type { Mistake } from './mistake.ts'
 import { absoluteFile, fileSays, handOver, PLACE_NAME, placing } from './paths.ts'
 
@@ -39,10 +39,7 @@ export function sent(
     goal: [fileSays(target, { file, sha256 }, context.host)],
     run: [
       { send: file, sha256, bytes, to: tempPath, mode, timeoutSeconds: 60 + Math.ceil(bytes / SLOWEST) },
-      {
-        exec: { argv: ['sh', '-c', PLACE, PLACE_NAME, tempPath, sha256, path] },
-        timeoutSeconds: 60 + hashSeconds,
-      },
+      scriptOp(PLACE, PLACE_NAME, [tempPath, sha256, path], 60 + hashSeconds),
       ...handOver(target),
     ],
     withinSeconds: 5 + hashSeconds,

@@ -3,7 +3,7 @@ import type { ServiceSpec } from '../../playbook/steps.ts'
 import type { Model } from '../../twin/estate.ts'
 import { exit } from '../os/model.ts'
 import { type Action, type Deed, scriptOf, type Site } from './action.ts'
-import { Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
 import { restartDeed } from './restart.ts'
 
 /** Matches the warning that `systemctl enable` prints, with exit code 0, for a unit without an [Install] section. */
@@ -29,14 +29,15 @@ function serviceDeed(spec: ServiceSpec, context: Site, at: Mistake['path']): Dee
   const { host, read, due } = context
   const name = read.text(spec.name, [...at, 'name'])
   if (!/^[A-Za-z0-9][A-Za-z0-9@:._\\-]*$/.test(name))
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       [...at, 'name'],
-      `'${name}' is no name of a unit`,
+      `'${name}' is not a valid systemd unit name`,
       "as systemctl lists it, as in 'chrony'",
     )
   const shouldRun = spec.state !== 'stopped'
-  const goal = [{ fact: 'os.service', host, args: { name }, is: { active: shouldRun, enabled: spec.enabled } }]
+  const goal = [
+    { fact: 'os.service', host, args: { name }, is: { active: shouldRun, enabled: spec.enabled } },
+  ]
   const atBoot: Op = {
     exec: { argv: ['sh', '-c', SET_BOOT, SET_BOOT_NAME, spec.enabled ? 'enable' : 'disable', name] },
     timeoutSeconds: 180,
@@ -44,10 +45,9 @@ function serviceDeed(spec: ServiceSpec, context: Site, at: Mistake['path']): Dee
   }
   if (spec.state === 'restarted' || spec.state === 'reloaded') {
     if (due === undefined)
-      throw new Mistake(
-        'RB0903',
+      throw invalidKeys(
         [...at, 'state'],
-        `'${spec.state}' without 'onChange' would come in every apply`,
+        `'${spec.state}' without 'onChange' would run on every apply`,
         "name the steps after which it is due, under 'onChange'",
       )
     return restartDeed(name, spec.state, { host, due }, { goal, run: [atBoot], withinSeconds: 60 })
@@ -71,12 +71,12 @@ const answerSetBoot: Model = (line, _host, _estate, within) => {
 
 export const service: Action<ServiceSpec> = {
   title: 'Start, stop, restart or reload a unit',
-  does: 'Uses systemctl, then waits until the unit is in the wanted state, now and at boot. `restarted` and `reloaded` come when one of the steps under `onChange` has changed something; if unit files have changed, systemd reads them first.',
+  does: 'Uses systemctl, then waits until the unit is in the wanted state, now and at boot. `restarted` and `reloaded` run only when a step under `onChange` has changed something. Changed unit files are reloaded first.',
   care: 'Stopping or restarting a unit interrupts its users. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
-  deed: serviceDeed,
+  draft: serviceDeed,
   touches: () => ({
     programs: { spare: CONFIGURATION_FOLDERS },
     paths: ['/etc/systemd/system/multi-user.target.wants'],
   }),
-  answer: answerSetBoot,
+  simulate: answerSetBoot,
 }

@@ -3,7 +3,7 @@ import type { SysctlSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
 import { type Action, type Answer, type Deed, goalArguments, type Site } from './action.ts'
-import { Mistake } from './mistake.ts'
+import { invalidValue, Mistake } from './mistake.ts'
 import { fileSays } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
 
@@ -22,16 +22,15 @@ export const sysctlFact: Fact<{ readonly value: string }> = {
 function sysctlDeed(spec: SysctlSpec, { host, read }: Site, at: Mistake['path']): Deed {
   const name = read.text(spec.name, [...at, 'name'])
   if (!/^[a-z0-9_]+(\.[A-Za-z0-9_-]+)+$/.test(name))
-    throw new Mistake(
-      'RB0907',
+    throw invalidValue(
       [...at, 'name'],
-      `'${name}' is no parameter of the kernel`,
+      `'${name}' is not a valid kernel parameter name`,
       "as sysctl writes it, as in 'vm.max_map_count'",
     )
   const value = plain(
     typeof spec.value === 'number' ? String(spec.value) : read.text(spec.value, [...at, 'value']),
   )
-  if (!/^[^\r\n]+$/.test(value)) throw new Mistake('RB0907', [...at, 'value'], `'${name}' needs a value`)
+  if (!/^[^\r\n]+$/.test(value)) throw invalidValue([...at, 'value'], `'${name}' needs a value`)
   // The file must sort last to win at boot. /etc/sysctl.conf is read as 99-sysctl.conf.
   const path = `/etc/sysctl.d/99-z-runbook-${name}.conf`
   const content = `${name} = ${value}\n`
@@ -80,13 +79,13 @@ const answerSysctl: Answer = ({ argv }, host, estate) => {
 
 export const sysctl: Action<SysctlSpec> = {
   title: 'Set a kernel parameter',
-  does: 'Sets it now and at boot, in a file of its own under /etc/sysctl.d.',
+  does: 'Sets the kernel parameter now, and writes it to a file under /etc/sysctl.d so that it survives a reboot.',
   care: 'Not undone automatically: set the previous value.',
   facts: [sysctlFact],
-  deed: sysctlDeed,
+  draft: sysctlDeed,
   touches: draft => ({
     goalPaths: true,
     paths: goalArguments(draft, 'name').map(name => `/proc/sys/${name.replaceAll('.', '/')}`),
   }),
-  answer: answerSysctl,
+  simulate: answerSysctl,
 }

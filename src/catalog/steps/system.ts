@@ -4,8 +4,16 @@ import type { SystemSpec } from '../../playbook/steps.ts'
 import { osOf } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { type Action, type Answer, type Deed, goalArguments, scriptOf, type Site } from './action.ts'
-import { Mistake } from './mistake.ts'
+import {
+  goalArguments,
+  scriptOf,
+  scriptOp,
+  type Action,
+  type Answer,
+  type Deed,
+  type Site,
+} from './action.ts'
+import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
 import { fileSays } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
 
@@ -84,7 +92,7 @@ function systemDeed(spec: SystemSpec, { host, read }: Site, at: Mistake['path'])
   const run: Op[] = []
   const addGoal = (name: keyof typeof forms, given: string, here: Mistake['path']): string => {
     const [form, help] = forms[name]
-    if (!form.test(given)) throw new Mistake('RB0907', here, `'${given}' is no ${name}`, help)
+    if (!form.test(given)) throw invalidValue(here, `'${given}' is no ${name}`, help)
     const value = name === 'module' ? given.replaceAll('-', '_') : given
     goal.push({ fact: systemFact.name, host, args: { name, value }, is: 'same' })
     return value
@@ -93,7 +101,7 @@ function systemDeed(spec: SystemSpec, { host, read }: Site, at: Mistake['path'])
     const words = spec[name]
     if (words === undefined) continue
     const value = addGoal(name, read.text(words, [...at, name]), [...at, name])
-    run.push({ exec: { argv: ['sh', '-c', SET, SET_NAME, name, value] }, timeoutSeconds: 120 })
+    run.push(scriptOp(SET, SET_NAME, [name, value], 120))
   }
   const modules = read.list(spec.modules ?? [], [...at, 'modules'])
   for (const [i, name] of modules.entries()) {
@@ -106,12 +114,7 @@ function systemDeed(spec: SystemSpec, { host, read }: Site, at: Mistake['path'])
     )
   }
   if (goal.length === 0)
-    throw new Mistake(
-      'RB0903',
-      at,
-      'nothing is said of the system',
-      'name hostname, timezone, locale or modules',
-    )
+    throw invalidKeys(at, 'the system step has no settings', 'name hostname, timezone, locale or modules')
   return { goal, run, withinSeconds: 5, takes: { p50Seconds: 1, p90Seconds: 20 } }
 }
 
@@ -138,13 +141,13 @@ const answerSystem: Answer = (line, host, estate) => {
 
 export const system: Action<SystemSpec> = {
   title: 'Set host name, time zone, locale and kernel modules',
-  does: 'Sets each now and at boot. A locale that is missing is made with locale-gen, where the host has it.',
+  does: 'Applies each setting now and makes it survive a reboot. A missing locale is generated with locale-gen, if that is installed.',
   care: 'Services keep the old time zone and locale until they are restarted. /etc/hosts stays as it is: add a new host name with `line`. What Red Hat does differently (/etc/locale.conf, language packs) was taken from its documentation, not tried.',
   facts: [systemFact],
-  deed: systemDeed,
+  draft: systemDeed,
   touches: draft => ({
     goalPaths: true,
     paths: goalArguments(draft, 'name').flatMap(name => SETTING_PATHS[name] ?? []),
   }),
-  answer: answerSystem,
+  simulate: answerSystem,
 }

@@ -20,6 +20,6 @@ export const template: Action<TemplateSpec> = {
   title: 'Create a file from a template',
   does: 'Renders a Liquid template beside the playbook; an unknown name is an error. If the text depends on the host, it is rendered once the host has been read.',
   care: 'An existing file is replaced atomically.',
-  deed: templateDeed,
+  draft: templateDeed,
   touches: () => ({ goalPaths: true }),
 }

@@ -2,9 +2,9 @@ import { quote } from '../../plan/quote.ts'
 import type { Op, Value } from '../../plan/step.ts'
 import type { CommandLine } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
-import { type Answer, scriptOf, type Site } from './action.ts'
+import { scriptOf, scriptOp, type Answer, type Site } from './action.ts'
 import { commandOf } from './command.ts'
-import { Mistake } from './mistake.ts'
+import { invalidKeys, Mistake } from './mistake.ts'
 
 export const TEST_SECONDS = 30
 const FILE = /\$\{\{\s*file\s*\}\}/g
@@ -40,10 +40,9 @@ export function testWords(
   at: Mistake['path'],
 ): readonly Value[] {
   if (!JSON.stringify(validate).match(FILE))
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       at,
-      'this command does not look at the new text',
+      'the validate command does not refer to the new file',
       'write ${{ file }} where the file\'s name belongs, as in [visudo, -cf, "${{ file }}"]',
     )
   const { argv, shell } = validate
@@ -71,8 +70,8 @@ export function testedWrite(
   const words = testWords(validate, tempPath, context, at)
   return [
     { write: tempPath, content, mode, replaces: path },
-    { exec: { argv: ['sh', '-c', TRY, TRY_NAME, tempPath, ...words] }, timeoutSeconds: TEST_SECONDS },
-    { exec: { argv: ['sh', '-c', PLACE, 'runbook-step-tested', tempPath, path] }, timeoutSeconds: 30 },
+    scriptOp(TRY, TRY_NAME, [tempPath, ...words], TEST_SECONDS),
+    scriptOp(PLACE, 'runbook-step-tested', [tempPath, path], 30),
   ]
 }
 

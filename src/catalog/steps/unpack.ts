@@ -3,8 +3,8 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { type Answer, scriptOf } from './action.ts'
-import { Mistake } from './mistake.ts'
+import { parseComparison, scriptOf, scriptOp, type Answer } from './action.ts'
+import { invalidValue, Mistake } from './mistake.ts'
 import type { Placing } from './paths.ts'
 
 const LOOK_NAME = 'runbook-step-unpacked'
@@ -79,17 +79,13 @@ export const unpackedFact: Fact<'same' | 'other'> = {
       ...['path', 'sha256', 'member'].map(name => textArg(args, name)),
     ],
   }),
-  parse({ code, stdout }) {
-    const output = stdout.trim()
-    if (code !== 0) return undefined
-    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
-  },
+  parse: parseComparison,
 }
 
 /** @throws StepError if the name is absolute or contains `..` */
 export function memberOf(name: string, at: Mistake['path']): string {
   if (!/^\/|(^|\/)\.\.(\/|$)/.test(name)) return name
-  throw new Mistake('RB0907', at, `'${name}' is no path in an archive`)
+  throw invalidValue(at, `'${name}' is not a relative path inside an archive`)
 }
 
 /**
@@ -113,10 +109,7 @@ export function unpacked(
       { fact: unpackedFact.name, host, args: { path, sha256, member }, is: 'same' },
       ...(Object.keys(is).length === 0 ? [] : [{ fact: 'step.path', host, args: { path }, is }]),
     ],
-    op: {
-      exec: { argv: ['sh', '-c', SET, SET_NAME, part, path, sha256, member, mode, ownership] },
-      timeoutSeconds: 600,
-    },
+    op: scriptOp(SET, SET_NAME, [part, path, sha256, member, mode, ownership], 600),
   }
 }
 

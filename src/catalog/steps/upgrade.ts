@@ -6,7 +6,7 @@ import { APT } from '../os/apt.ts'
 import { osOf } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { member } from '../os/text.ts'
-import { type Answer, type Deed, scriptOf } from './action.ts'
+import { scriptOf, scriptOp, type Answer, type Deed } from './action.ts'
 import { entriesOf } from './entries.ts'
 import { Undecided } from './mistake.ts'
 
@@ -129,7 +129,7 @@ export function askUpgrades({ steps = [] }: Topology): readonly FactRef[] {
   return [...new Set(hosts)].sort().map(host => ({ fact: upgradesFact.name, host }))
 }
 
-export function isNewest({ state, upgrade }: PackageSpec): boolean {
+function isNewest({ state, upgrade }: PackageSpec): boolean {
   return upgrade !== undefined || state === 'latest'
 }
 
@@ -158,7 +158,7 @@ export function upgradeDeed(
   )
   return {
     goal: [{ fact: versionsFact.name, host, args: { packages }, is: { missing: [] } }],
-    run: [{ exec: { argv: ['sh', '-c', SET, SET_NAME, ...words] }, timeoutSeconds: 3_600 }],
+    run: [scriptOp(SET, SET_NAME, words, 3_600)],
   }
 }
 

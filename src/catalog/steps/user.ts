@@ -3,10 +3,18 @@ import type { Op, Touches } from '../../plan/step.ts'
 import type { UserSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { member, textArg } from '../os/text.ts'
-import { type Action, type Answer, type Deed, goalArguments, scriptOf, type Site } from './action.ts'
+import {
+  goalArguments,
+  scriptOf,
+  scriptOp,
+  type Action,
+  type Answer,
+  type Deed,
+  type Site,
+} from './action.ts'
 import { answerKeys, authorizedKeys, keysFact } from './authorizedKeys.ts'
-import { Mistake } from './mistake.ts'
-import { absolute, accountName } from './paths.ts'
+import { invalidValue, Mistake } from './mistake.ts'
+import { accountName, readAccountName, readPath } from './paths.ts'
 import { answerPasswords, passwordFact, passwordHash } from './passwordHash.ts'
 import { pretend, pretended } from './pretend.ts'
 
@@ -64,11 +72,12 @@ export const accountFact: Fact<{ readonly group: string; readonly comment: strin
 }
 
 /** Builds a step that creates, updates or removes a user. Existing group memberships are kept. @throws StepError */
-function userDeed(spec: UserSpec, { host, read }: Site, at: Mistake['path']): Deed {
-  const name = accountName(read.text(spec.name, [...at, 'name']), [...at, 'name'])
+function userDeed(spec: UserSpec, context: Site, at: Mistake['path']): Deed {
+  const { host, read } = context
+  const name = readAccountName(read, spec.name, [...at, 'name'])
   const takes = { p50Seconds: 1, p90Seconds: 5 }
   if (spec.state === 'absent') {
-    if (name === 'root') throw new Mistake('RB0907', [...at, 'name'], "'root' is not taken away")
+    if (name === 'root') throw invalidValue([...at, 'name'], "'root' is protected and cannot be removed")
     return {
       goal: [{ fact: userFact.name, host, args: { name }, is: null }],
       run: [{ exec: { argv: ['userdel', name] }, timeoutSeconds: 60 }],
@@ -80,30 +89,13 @@ function userDeed(spec: UserSpec, { host, read }: Site, at: Mistake['path']): De
   const groups = read
     .list(spec.groups ?? [], [...at, 'groups'])
     .map((group, i) => accountName(group, [...at, 'groups', i]))
-  const shell =
-    spec.shell === undefined ? undefined : absolute(read.text(spec.shell, [...at, 'shell']), [...at, 'shell'])
-  const home =
-    spec.home === undefined ? undefined : absolute(read.text(spec.home, [...at, 'home']), [...at, 'home'])
-  const group =
-    spec.group === undefined
-      ? undefined
-      : accountName(read.text(spec.group, [...at, 'group']), [...at, 'group'])
+  const shell = spec.shell === undefined ? undefined : readPath(read, spec.shell, [...at, 'shell'])
+  const home = spec.home === undefined ? undefined : readPath(read, spec.home, [...at, 'home'])
+  const group = spec.group === undefined ? undefined : readAccountName(read, spec.group, [...at, 'group'])
   const comment = spec.comment === undefined ? undefined : read.text(spec.comment, [...at, 'comment'])
   if (comment !== undefined && /[:\r\n]/.test(comment))
-    throw new Mistake('RB0907', [...at, 'comment'], "a comment has neither ':' nor a line end")
-  const credentials = [
-    ...(spec.authorizedKeys === undefined
-      ? []
-      : [
-          authorizedKeys(host, name, read.list(spec.authorizedKeys, [...at, 'authorizedKeys']), [
-            ...at,
-            'authorizedKeys',
-          ]),
-        ]),
-    ...(spec.password === undefined
-      ? []
-      : [passwordHash(host, name, read.value(spec.password, [...at, 'password']), [...at, 'password'])]),
-  ]
+    throw invalidValue([...at, 'comment'], "a comment has neither ':' nor a line end")
+  const credentials = draftCredentials(spec, name, context, at)
   const commonOptions = [
     ...(uid === undefined ? [] : ['--uid', String(uid)]),
     ...(shell === undefined ? [] : ['--shell', shell]),
@@ -115,7 +107,7 @@ function userDeed(spec: UserSpec, { host, read }: Site, at: Mistake['path']): De
   const create = [spec.system ? '--system' : '--create-home', ...commonOptions, ...groupOptions]
   const modify = [...commonOptions, ...(groupOptions.length === 0 ? [] : ['--append', ...groupOptions])]
   const run: readonly Op[] = [
-    { exec: { argv: ['sh', '-c', ADD, 'runbook-step-user-add', name, ...create] }, timeoutSeconds: 60 },
+    scriptOp(ADD, 'runbook-step-user-add', [name, ...create], 60),
     ...(modify.length === 0 ? [] : [{ exec: { argv: ['usermod', ...modify, name] }, timeoutSeconds: 60 }]),
     ...credentials.map(({ op }) => op),
   ]
@@ -148,6 +140,20 @@ function userDeed(spec: UserSpec, { host, read }: Site, at: Mistake['path']): De
     withinSeconds: 5,
     takes,
   }
+}
+
+function draftCredentials(spec: UserSpec, name: string, { host, read }: Site, at: Mistake['path']) {
+  const [keysAt, passwordAt] = [
+    [...at, 'authorizedKeys'],
+    [...at, 'password'],
+  ]
+  const { authorizedKeys: keys, password } = spec
+  return [
+    ...(keys === undefined ? [] : [authorizedKeys(host, name, read.list(keys, keysAt), keysAt)]),
+    ...(password === undefined
+      ? []
+      : [passwordHash(host, name, read.value(password, passwordAt), passwordAt)]),
+  ]
 }
 
 const ACCOUNT_FILES = ['passwd', 'shadow', 'group', 'gshadow', 'subuid', 'subgid'].map(name => `/etc/${name}`)
@@ -216,9 +222,9 @@ export const user: Action<UserSpec> = {
   does: 'Sets account, ids, groups, shell, home folder, comment, SSH keys and the hash of its password. Groups and keys are only added. Without `group`, a new user gets the group of the same name, also if that exists already.',
   care: 'Removing an account keeps its home folder. To take a key away, remove its line from authorized_keys with `line`.',
   facts: [userFact, accountFact, keysFact, passwordFact],
-  deed: userDeed,
+  draft: userDeed,
   touches: touchedByUser,
   deletesData: spec => spec.state === 'absent',
-  answer: (line, host, estate) =>
+  simulate: (line, host, estate) =>
     answerKeys(line, host, estate) ?? answerPasswords(line, host, estate) ?? answerUsers(line, host, estate),
 }

@@ -1,3 +1,4 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import type { Json } from '../../plan/step.ts'
 import type { Data, Named } from './data.ts'
 import { looseLanguage } from './expression.ts'
@@ -18,14 +19,13 @@ const made = new WeakMap<Raw, HostValues>()
  * @param hostVars overrides for the playbook's `vars`
  */
 export function valuesOf(vars: Raw, hostVars: Raw | undefined, baseScope: Omit<Scope, 'vars'>): HostValues {
-  if (hostVars === undefined && !hasExpression(vars)) {
-    const known = made.get(vars) ?? { vars: given(vars) }
-    made.set(vars, known)
-    return known
-  }
+  if (hostVars === undefined && !hasExpression(vars))
+    return getOrCompute(made, vars, () => ({ vars: given(vars) }))
   const merged = given({ ...vars, ...hostVars })
   const pathOf = (name: string): Path =>
-    hostVars !== undefined && Object.hasOwn(hostVars, name) ? ['hosts', baseScope.host.name, 'vars', name] : ['vars', name]
+    hostVars !== undefined && Object.hasOwn(hostVars, name)
+      ? ['hosts', baseScope.host.name, 'vars', name]
+      : ['vars', name]
   return hasExpression(merged) ? new Filling(merged, baseScope, pathOf).all() : { vars: merged }
 }
 
@@ -79,7 +79,7 @@ class Filling {
     if (dependents.includes(name)) {
       const [first = '', ...others] = chain.slice(dependents.indexOf(name))
       const message = `'${first}' needs ${others.map(other => `'${other}'`).join(', which needs ')}`
-      throw new Mistake('RB0930', [], message, 'write one of them out')
+      throw new Mistake('RB0930', [], message, 'give one of them a literal value')
     }
     try {
       this.#done.set(name, this.#filled(this.#raw[name] ?? null, [], chain))
@@ -87,7 +87,10 @@ class Filling {
       if (!(error instanceof Mistake || error instanceof Undecided)) throw error
       const needsLocation = error instanceof Mistake && error.where === undefined
       const where = needsLocation ? [...this.#pathOf(name), ...error.path] : undefined
-      this.#failed.set(name, needsLocation ? new Mistake(error.code, [], error.message, error.help, where) : error)
+      this.#failed.set(
+        name,
+        needsLocation ? new Mistake(error.code, [], error.message, error.help, where) : error,
+      )
     }
   }
 

@@ -4,7 +4,7 @@ import type { WaitForSpec } from '../../playbook/steps.ts'
 import { member, shown, textArg } from '../os/text.ts'
 import type { Action, Deed, Site } from './action.ts'
 import { lookIs } from './command.ts'
-import { Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
 
 const LOOK_SECONDS = 5
 
@@ -64,35 +64,27 @@ function awaited(spec: WaitForSpec, context: Site, at: Mistake['path']): Check {
   const { host, read } = context
   const given = (['port', 'http', 'command'] as const).filter(key => spec[key] !== undefined)
   if (given.length !== 1)
-    throw new Mistake(
-      'RB0903',
+    throw invalidKeys(
       at,
       "what is waited for is one of 'port', 'http' and 'command'",
-      given.length === 0 ? 'name one' : 'make a step of each',
+      given.length === 0 ? 'name one' : 'write a separate step for each',
     )
   if (spec.address !== undefined && spec.port === undefined)
-    throw new Mistake(
-      'RB0903',
-      [...at, 'address'],
-      "an 'address' goes with a 'port'",
-      'a URL has its address in it',
-    )
+    throw invalidKeys([...at, 'address'], "an 'address' goes with a 'port'", 'a URL has its address in it')
   if (spec.port !== undefined) {
     const port = read.number(spec.port, [...at, 'port'])
-    if (port < 1 || port > 65_535)
-      throw new Mistake('RB0907', [...at, 'port'], `${port} is no port`, '1 to 65535')
+    if (port < 1 || port > 65_535) throw invalidValue([...at, 'port'], `${port} is no port`, '1 to 65535')
     if (spec.address === undefined)
       return { fact: 'os.listening', host, args: { port }, is: { listening: true } }
     const address = read.text(spec.address, [...at, 'address'])
     if (!/^[A-Za-z0-9]([A-Za-z0-9.:-]*[A-Za-z0-9])?$/.test(address))
-      throw new Mistake('RB0907', [...at, 'address'], `'${address}' is no address`, 'an IP address or a name')
+      throw invalidValue([...at, 'address'], `'${address}' is no address`, 'an IP address or a name')
     return { fact: portFact.name, host, args: { address, port }, is: { open: true } }
   }
   if (spec.http !== undefined) {
     const url = read.text(spec.http.url, [...at, 'http', 'url'])
     if (!/^https?:\/\/[^\s/@]+(\/\S*)?$/.test(url))
-      throw new Mistake(
-        'RB0907',
+      throw invalidValue(
         [...at, 'http', 'url'],
         `'${url}' is no URL`,
         'http:// or https://, without user and password',
@@ -108,6 +100,6 @@ export const waitFor: Action<WaitForSpec> = {
   does: 'Waits for a port, an HTTP answer or a command, up to a time limit.',
   care: 'Changes nothing.',
   facts: [portFact, httpFact],
-  deed: waitForDeed,
+  draft: waitForDeed,
   touches: () => ({}),
 }

@@ -32,7 +32,10 @@ export function inWaves(expanded: readonly MadeSteps[], depth = 0): readonly Mad
     const batchByHost = new Map(wavesOf(group).flatMap((batch, i) => batch.map(host => [host, i] as const)))
     return wavesOf(group).flatMap((_, batchIndex) =>
       inWaves(
-        inside.map(entry => ({ ...entry, steps: entry.steps.filter(({ host }) => batchByHost.get(host) === batchIndex) })),
+        inside.map(entry => ({
+          ...entry,
+          steps: entry.steps.filter(({ host }) => batchByHost.get(host) === batchIndex),
+        })),
         depth + 1,
       ),
     )

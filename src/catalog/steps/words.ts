@@ -82,13 +82,6 @@ export function readerOf(language: Language, scope: Scope): Reader {
     const [only] = piecesOf(words, path)
     return typeof only === 'object' ? evaluate(only.expression, path) : words
   }
-  /** @param problem ends the error message if the result is a list or a map */
-  const toTextPart = (result: Data, source: string, path: Path, problem: string): string | SecretMark => {
-    if (result instanceof SecretMark) return result
-    if (typeof result !== 'object') return String(result)
-    const help = isList(result) ? 'join it: list.join(", ")' : 'take a member of it, as in item.name'
-    throw new Mistake('RB0905', path, `'${shown(source)}' is ${kindOf(result)}, and ${problem}`, help)
-  }
   const value = (words: Words, path: Path): Value => {
     if (!words.includes('${{')) return words
     if (isLone(words, path)) {
@@ -134,15 +127,12 @@ export function readerOf(language: Language, scope: Scope): Reader {
       }),
     number(words, path) {
       const result =
-        typeof words === 'number' ? words : isLone(words, path) ? evaluateSingle(words, path) : text(words, path)
-      const parsed = typeof result === 'string' && /^-?\d+$/.test(result) ? Number(result) : result
-      if (typeof parsed === 'number' && Number.isInteger(parsed)) return parsed
-      throw new Mistake(
-        'RB0905',
-        path,
-        `'${String(words)}' is no whole number`,
-        'write a number, or ${{ }} that gives one',
-      )
+        typeof words === 'number'
+          ? words
+          : isLone(words, path)
+            ? evaluateSingle(words, path)
+            : text(words, path)
+      return toInteger(result, words, path)
     },
     plain: (given, path) => {
       if (typeof given !== 'string') return given
@@ -153,7 +143,7 @@ export function readerOf(language: Language, scope: Scope): Reader {
       throw new Mistake(
         'RB0906',
         path,
-        'a secret cannot stand inside a text here',
+        'a secret cannot be part of a longer string here',
         'give it a variable of its own',
       )
     },
@@ -164,6 +154,25 @@ export function readerOf(language: Language, scope: Scope): Reader {
     },
     later: (source, path) => at(path, () => language.later(source, scope)),
   }
+}
+
+/** Converts a result for use in a string. `problem` ends the error message if the result is a list or a map. */
+function toTextPart(result: Data, source: string, path: Path, problem: string): string | SecretMark {
+  if (result instanceof SecretMark) return result
+  if (typeof result !== 'object') return String(result)
+  const help = isList(result) ? 'join it: list.join(", ")' : 'take a member of it, as in item.name'
+  throw new Mistake('RB0905', path, `'${shown(source)}' is ${kindOf(result)}, and ${problem}`, help)
+}
+
+function toInteger(result: Data, source: Words | number, path: Path): number {
+  const parsed = typeof result === 'string' && /^-?\d+$/.test(result) ? Number(result) : result
+  if (typeof parsed === 'number' && Number.isInteger(parsed)) return parsed
+  throw new Mistake(
+    'RB0905',
+    path,
+    `'${String(source)}' is not a whole number`,
+    'write a number, or ${{ }} that gives one',
+  )
 }
 
 function visible(path: Path, value: Value): Mistake {
@@ -177,12 +186,12 @@ function visible(path: Path, value: Value): Mistake {
   return new Mistake(
     'RB0906',
     path,
-    'a secret cannot stand here, where it would be seen by others',
-    "secrets may stand in a command's env and stdin, in a file's content and in a template's variables",
+    'a secret is not allowed here, because others could see it',
+    "secrets are allowed in a command's env and stdin, in a file's content and in a template's variables",
   )
 }
 
-export function isLone(text: Words, path: Path): boolean {
+function isLone(text: Words, path: Path): boolean {
   const [first, ...rest] = text.startsWith('${{') ? piecesOf(text, path) : ['']
   return rest.length === 0 && typeof first === 'object'
 }

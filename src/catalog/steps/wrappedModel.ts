@@ -11,5 +11,7 @@ export const answerWrapped: Model = (line, _host, _estate, within) => {
   const mapExitCode = (finished: Exit): Exit =>
     finished.code !== undefined && successCodes.includes(finished.code) ? { ...finished, code: 0 } : finished
   if (result === undefined) return undefined
-  return 'finish' in result ? { ...result, finish: estate => mapExitCode(result.finish(estate)) } : mapExitCode(result)
+  return 'finish' in result
+    ? { ...result, finish: estate => mapExitCode(result.finish(estate)) }
+    : mapExitCode(result)
 }

@@ -58,7 +58,9 @@ export async function makeBundle(
   const packages = (await Promise.all(engines.map(engine => packagesOf(folder, engine)))).flat()
   // Keep the entries of archives that other playbooks use.
   const isUnlisted = (archive: Archive): boolean => !archives.some(({ file }) => file === archive.file)
-  const others = (previousList?.archives ?? []).filter(archive => isUnlisted(archive) && existsSync(join(folder, archive.file)))
+  const others = (previousList?.archives ?? []).filter(
+    archive => isUnlisted(archive) && existsSync(join(folder, archive.file)),
+  )
   const list: BundleList = {
     format: 'runbook.bundle/1',
     archives: [...archives, ...others].sort((a, b) => (a.file < b.file ? -1 : 1)),
@@ -84,7 +86,9 @@ function archivesLying(
   const imagesByFile = new Map<string, SavedImages>()
   return async release => {
     const { product, version } = release
-    const known = previousList?.archives.find(archive => archive.product === product && archive.version === version)
+    const known = previousList?.archives.find(
+      archive => archive.product === product && archive.version === version,
+    )
     // Earlier versions of runbook listed roughly the compressed size as `unpackedBytes`. Measure such archives again.
     const isMeasured = known !== undefined && known.unpackedBytes > 1.1 * known.bytes
     if (
@@ -130,7 +134,12 @@ async function packagesOf(folder: string, engine: string): Promise<readonly Pack
   return Promise.all(
     files.sort().map(async name => {
       const path = join(folder, subfolder, name)
-      return { file: `${subfolder}/${name}`, engine, sha256: await digestOf(path), bytes: statSync(path).size }
+      return {
+        file: `${subfolder}/${name}`,
+        engine,
+        sha256: await digestOf(path),
+        bytes: statSync(path).size,
+      }
     }),
   )
 }

@@ -69,7 +69,10 @@ export async function openBucket(
   const store = await open(address, folder, io)
   const remoteList = listIn((await orQuit(store.text(BUNDLE_LIST))) ?? '')
   const remoteDigests = new Map(
-    [...(remoteList?.archives ?? []), ...(remoteList?.packages ?? [])].map(entry => [entry.file, entry.sha256]),
+    [...(remoteList?.archives ?? []), ...(remoteList?.packages ?? [])].map(entry => [
+      entry.file,
+      entry.sha256,
+    ]),
   )
   return async (files, from) => {
     for (const { file, sha256, bytes } of files) {

@@ -31,7 +31,7 @@ export async function requireWhole(
   if (files.length === 0) return
   if (bundle.store) await (await import('./store.ts')).fetchMissing(files, bundle, folder, io)
   const bytes = files.reduce((sum, entry) => sum + entry.bytes, 0)
-  io.err(`reading ${sizeText(bytes)} of ${bundle.folder} to see that nothing is damaged\n`)
+  io.err(`reading ${sizeText(bytes)} of ${bundle.folder} to verify the checksums\n`)
   const damaged: string[] = []
   for (const entry of files) {
     const sha256 = await digestOf(resolve(folder, entry.file)).catch(() => undefined)

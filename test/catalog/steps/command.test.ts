@@ -69,7 +69,7 @@ describe('a command', () => {
     ])
     expect(goal).toMatchObject([{ args: { argv: ['check'], env } }])
     expect(wrong(command({ argv: ['login', '${{ secret("env:P") }}'] }))).toMatchObject([
-      expect.stringContaining('RB0906 steps.0.command.argv.1: a secret cannot stand here'),
+      expect.stringContaining('RB0906 steps.0.command.argv.1: a secret is not allowed here'),
     ])
     expect(wrong(command({ shell: 'x ${{ secret("env:P") }}' }))).toMatchObject([
       expect.stringContaining('RB0906'),

@@ -379,7 +379,7 @@ describe('facts of a playbook', () => {
       "RB0904 no fact is called 'relase'; did",
     ],
     [say('facts.release'), "RB0904 no fact is called 'release'; write it under 'facts'"],
-    [token + step('command: { argv: [echo, "${{ facts.token }}"] }'), 'RB0906 a secret cannot stand here'],
+    [token + step('command: { argv: [echo, "${{ facts.token }}"] }'), 'RB0906 a secret is not allowed here'],
     [token + step('when: facts.token == "x", pause: { message: x }'), "RB0904 'facts.token == "],
     ['facts: { a: { argv: [x], shell: y } }\n' + say('1'), "RB0903 a command is either 'argv' or 'shell'"],
     ['facts: { a: {} }\n' + say('1'), "RB0903 a command is either 'argv' or 'shell'"],
@@ -412,7 +412,7 @@ describe('facts of a playbook', () => {
     ],
     [
       'facts: { a: { argv: ["${{ secret(\'env:X\') }}"] } }\n' + say('1'),
-      'RB0906 a secret cannot stand here',
+      'RB0906 a secret is not allowed here',
     ],
   ])('%s is refused', async (rest, words) => {
     const seen = await told(rest)

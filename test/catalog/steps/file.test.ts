@@ -75,7 +75,7 @@ describe('a file', () => {
     ])
     for (const path of ['/', '/etc', '/var/lib'])
       expect(wrong(file({ path, state: 'absent' }))).toMatchObject([
-        expect.stringContaining('is not taken away'),
+        expect.stringContaining('is protected and cannot be removed'),
       ])
   })
 

@@ -98,7 +98,9 @@ steps:
     ],
     [
       one('forEach: [ops, ops], user: { name: "${{ item }}" }'),
-      ["toy.yml:6:53 RB0931 two items give the step 'Account ops'; put what tells them apart into its name"],
+      [
+        "toy.yml:6:53 RB0931 two items give the step 'Account ops'; include a value that differs between the items in the step name",
+      ],
     ],
     [
       one('forEach: [{ id: 1 }], user: { name: "${{ item.id }}" }'),

@@ -84,7 +84,7 @@ describe('a checkout', () => {
 
   it('is refused when it cannot be', () => {
     expect(wrong(checkout('v1', { url: 'https://ann:hunter2@x.example/a' }))).toEqual([
-      'RB0907 steps.0.git.url: this is no address of a repository, or has a password in it',
+      "RB0907 steps.0.git.url: 'url' is not a git repository URL, or contains a password",
     ])
     expect(wrong(checkout('--upload-pack=x'))).toMatchObject([expect.stringContaining('git.version')])
   })

@@ -22,7 +22,7 @@ describe('a group', () => {
       expect.stringContaining('RB0907 steps.0.group.name'),
     ])
     expect(wrong(group({ name: 'root', state: 'absent' }))).toMatchObject([
-      expect.stringContaining('not taken away'),
+      expect.stringContaining('is protected and cannot be removed'),
     ])
     expect(wrong(group({ gid: 'x' }))).toMatchObject([expect.stringContaining('steps.0.group.gid')])
   })

@@ -108,7 +108,7 @@ describe('own steps that are wrong', () => {
     ],
     [
       '  - { name: a, command: { argv: [x, "${{ secret(\'env:P\') }}"], creates: /x } }\n',
-      'RB0906:10 a secret cannot stand here, where it would be seen by others',
+      'RB0906:10 a secret is not allowed here, because others could see it',
     ],
     [
       '  - { name: a, command: { argv: [x], env: { P: "${{ secret(\'hunter2\') }}" }, creates: /x } }\n',
@@ -130,7 +130,7 @@ describe('own steps that are wrong', () => {
       '  - { name: a, command: { argv: [x, "{{host.name}}"], creates: /x } }\n',
       "RB0907:10 '{{host.name}}' is no expression",
     ],
-    ['  - { name: a, file: { path: x, content: y } }\n', "RB0907:10 'x' is no plain absolute path"],
+    ['  - { name: a, file: { path: x, content: y } }\n', "RB0907:10 'x' is not a plain absolute path"],
     ['  - { name: a, before: dtr, pause: { message: x } }\n', "RB0910:10 nothing here is called 'dtr'"],
     [
       '  - { name: a, after: ucp.jion, pause: { message: x } }\n',
@@ -178,7 +178,7 @@ describe('own steps that are wrong', () => {
     ],
     [
       '  - { name: a, file: { path: /x, content: a, validate: { argv: [cat] } } }\n',
-      'RB0903:10 this command does not look at the new text',
+      'RB0903:10 the validate command does not refer to the new file',
     ],
     [
       '  - { name: a, download: { path: /x, url: "https://x.example/a" } }\n',

@@ -52,7 +52,7 @@ describe('a user', () => {
   it('is refused when it is none', () => {
     expect(wrong(user({ name: 'a b' }))).toMatchObject([expect.stringContaining('RB0907 steps.0.user.name')])
     expect(wrong(user({ name: 'root', state: 'absent' }))).toMatchObject([
-      expect.stringContaining('not taken away'),
+      expect.stringContaining('is protected and cannot be removed'),
     ])
     expect(wrong(user({ groups: ['a,b'] }))).toMatchObject([
       expect.stringContaining('RB0907 steps.0.user.groups.0'),

@@ -101,7 +101,7 @@ describe('values in steps', () => {
     })
     expect(
       await told(`steps: [{ name: x, file: { path: '\${{ vars.users[0].key }}', content: x } }]\n${vars}\n`),
-    ).toEqual(['toy.yml:6:34 RB0906 a secret cannot stand here, where it would be seen by others'])
+    ).toEqual(['toy.yml:6:34 RB0906 a secret is not allowed here, because others could see it'])
   })
 
   const use = "steps: [{ name: x, file: { path: /x, content: '${{ vars.base }}' } }]\n"

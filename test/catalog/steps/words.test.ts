@@ -38,16 +38,16 @@ describe('words', () => {
       join: ['user=', 'root', ' pass=', { secret: 'env:X' }, '\n'],
     })
     expect(() => read().text('${{ secret("env:X") }}', ['command', 'argv', 0])).toThrow(
-      'a secret cannot stand here',
+      'a secret is not allowed here',
     )
-    expect(() => read().plain('x${{ secret("env:X") }}', [])).toThrow('cannot stand inside a text')
-    expect(() => read().list(['${{ [secret("env:X")] }}'], [])).toThrow('a secret cannot stand here')
+    expect(() => read().plain('x${{ secret("env:X") }}', [])).toThrow('cannot be part of a longer string')
+    expect(() => read().list(['${{ [secret("env:X")] }}'], [])).toThrow('a secret is not allowed here')
   })
 
   it('refuse lists where one text is wanted, and texts where a number is', () => {
     expect(() => read().text('${{ vars.names }}', [])).toThrow('is a list')
     expect(() => read().text('x ${{ vars.names }}', [])).toThrow('is a list')
-    expect(() => read().number('${{ host.name }}', [])).toThrow('no whole number')
+    expect(() => read().number('${{ host.name }}', [])).toThrow('not a whole number')
     expect(() => read().condition('vars.port', ['when'])).toThrow('neither true nor false')
   })
 })
