@@ -36,7 +36,7 @@ export function visible(text: string): string {
   return replaceUnseen(text, spelt)
 }
 
-/** Like `escapeInvisible`, but also escapes newlines and tabs. */
+/** Like `escapeForDisplay`, but also escapes newlines and tabs. */
 export function visibleLine(text: string): string {
   return /[\n\t]/.test(text) ? visible(text.replaceAll('\n', '\\n').replaceAll('\t', '\\t')) : visible(text)
 }

@@ -74,11 +74,11 @@ const RESOLVERS: ActionResolvers = {
 
 /** Returns the actions that a step has, with their defaults applied. */
 export function actionsOf(step: Partial<Actions>, path: Path, files: FilesBeside): readonly ActionSpec[] {
-  const resolve = <Kind extends ActionKind>(kind: Kind): readonly ActionSpec[] => {
-    const keys = step[kind] as NonNullable<Actions[Kind]> | undefined
-    if (keys === undefined) return []
-    const spec: object = RESOLVERS[kind](keys, [...path, kind], files)
-    return [{ ...spec, kind } as ActionSpec]
-  }
-  return ACTION_KINDS.flatMap(resolve)
+  return ACTION_KINDS.flatMap(kind => {
+    const keys = step[kind]
+    // The compiler cannot see that the keys and the resolver belong to the same kind.
+    return keys === undefined
+      ? []
+      : ({ ...RESOLVERS[kind](keys as never, [...path, kind], files), kind } as ActionSpec)
+  })
 }

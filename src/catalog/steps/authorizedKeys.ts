@@ -3,7 +3,7 @@ import type { Check, Op } from '../../plan/step.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
 import { parseComparison, scriptOf, scriptOp, type Answer } from './action.ts'
-import { invalidValue, Mistake } from './mistake.ts'
+import { invalidValue, type Mistake } from './mistake.ts'
 import { pretended } from './pretend.ts'
 
 const NAME = 'runbook-step-keys'

@@ -7,7 +7,7 @@ import type { CommandLine, CommandSpec, LookSpec } from '../../playbook/steps.ts
 import { asUser, withExits } from '../../plan/wrapped.ts'
 import { asItIs, isObject, member } from '../os/text.ts'
 import type { Action, Deed, Site } from './action.ts'
-import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
 import { readAccountName, readPath, thereFact } from './paths.ts'
 import { wantedFact } from './reboot.ts'
 import { commandTells } from './tells.ts'

@@ -1,6 +1,6 @@
 import type { CronSpec } from '../../playbook/steps.ts'
 import type { Action, Deed, Site } from './action.ts'
-import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
 import { fileSays, pathFact, readAccountName } from './paths.ts'
 
 const SHORTHAND = /^@(reboot|yearly|annually|monthly|weekly|daily|midnight|hourly)$/

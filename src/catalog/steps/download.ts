@@ -2,7 +2,7 @@ import type { Op } from '../../plan/step.ts'
 import type { DownloadSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { scriptOf, scriptOp, type Action, type Answer, type Deed, type Site } from './action.ts'
-import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
 import { absolute, absoluteFile, fileSays, handOver, pathFact, placing, placingIs } from './paths.ts'
 import { answerUnpacked, memberOf, unpacked, unpackedFact } from './unpack.ts'
 

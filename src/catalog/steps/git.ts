@@ -14,7 +14,7 @@ import {
   type Deed,
   type Site,
 } from './action.ts'
-import { invalidKeys, invalidValue, Mistake, Undecided } from './mistake.ts'
+import { invalidKeys, invalidValue, type Mistake, Undecided } from './mistake.ts'
 import { find } from './pages.ts'
 import { readAccountName, readPath } from './paths.ts'
 

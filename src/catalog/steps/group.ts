@@ -11,7 +11,7 @@ import {
   type Deed,
   type Site,
 } from './action.ts'
-import { invalidValue, Mistake } from './mistake.ts'
+import { invalidValue, type Mistake } from './mistake.ts'
 import { readAccountName } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
 

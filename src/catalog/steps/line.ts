@@ -14,7 +14,7 @@ import {
 } from './action.ts'
 import { editLines } from './editLines.ts'
 import { EDIT } from './editScript.ts'
-import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
 import { readPath } from './paths.ts'
 import { linePattern } from './pattern.ts'
 import { partOf, TEST_SECONDS, testWords, TRY_NAME } from './tested.ts'

@@ -3,7 +3,7 @@ import type { FileSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
 import { scriptOf, scriptOp, type Answer, type Deed, type Site } from './action.ts'
-import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
 import { readPath } from './paths.ts'
 
 const LOOK = 'stat -c %F -- "$1" || exit; readlink -- "$1" || :'

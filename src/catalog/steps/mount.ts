@@ -13,7 +13,7 @@ import {
   type Deed,
   type Site,
 } from './action.ts'
-import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
 import { DEFAULT_FLAGS, NFS_DEFAULTS, parseFlags, parseNfsSettings } from './mountOptions.ts'
 import { MOUNT_SCRIPT } from './mountScript.ts'
 import { readPath } from './paths.ts'

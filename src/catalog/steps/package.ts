@@ -6,7 +6,7 @@ import { exit } from '../os/model.ts'
 import { member } from '../os/text.ts'
 import { type Action, type Answer, type Deed, goalArguments, scriptOf, type Site } from './action.ts'
 import { answerUpgrades, upgradeDeed, upgradesFact, versionsFact } from './upgrade.ts'
-import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
 import { wantedFact } from './reboot.ts'
 
 /** Installs packages, and retries once after refreshing the index. `--no-remove` stops apt from removing a conflicting Docker Engine. */

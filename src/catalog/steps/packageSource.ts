@@ -4,7 +4,7 @@ import { APT } from '../os/apt.ts'
 import { exit } from '../os/model.ts'
 import { shown } from '../os/text.ts'
 import { scriptOf, scriptOp, type Action, type Answer, type Deed, type Site } from './action.ts'
-import { invalidKeys, invalidValue, Mistake, Undecided } from './mistake.ts'
+import { invalidKeys, invalidValue, type Mistake, Undecided } from './mistake.ts'
 import { fileSays, pathFact } from './paths.ts'
 import { upgradesFact, versionsFact } from './upgrade.ts'
 

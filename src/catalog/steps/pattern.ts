@@ -1,5 +1,5 @@
 import { shown } from './data.ts'
-import { invalidValue, Mistake } from './mistake.ts'
+import { invalidValue, type Mistake } from './mistake.ts'
 import { stepTool } from './tools.ts'
 
 /** Compiles an RE2 pattern into a test for one line. @throws StepError if the pattern is invalid or contains a line break */

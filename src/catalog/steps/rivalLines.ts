@@ -17,7 +17,7 @@ export function rivalLines(expanded: readonly MadeSteps[]): readonly Finding[] {
   if (edits.length === 0) return []
   const writers = new Map<string, MadeSteps>()
   for (const entry of expanded)
-    for (const { host, run } of one.steps)
+    for (const { host, run } of entry.steps)
       for (const op of run) if ('write' in op) writers.set(`${host} ${op.replaces ?? op.write}`, entry)
   const byPlace = new Map<string, (typeof edits)[number][]>()
   for (const edit of edits) byPlace.set(edit.place, [...(byPlace.get(edit.place) ?? []), edit])

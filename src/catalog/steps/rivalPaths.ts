@@ -6,7 +6,7 @@ import { find } from './pages.ts'
 
 /** The state that a step wants a path to have. */
 interface Wish extends Pick<Check, 'host' | 'is'> {
-  readonly one: MadeSteps
+  readonly entry: MadeSteps
   readonly path: string
 }
 
@@ -34,7 +34,7 @@ export function rivalPaths(expanded: readonly MadeSteps[]): readonly Finding[] {
 function wishesOf(entry: MadeSteps): readonly Wish[] {
   // A step with `onChange` does not run on every apply.
   if (entry.spec.onChange !== undefined) return []
-  return one.steps.flatMap(({ goal }) =>
+  return entry.steps.flatMap(({ goal }) =>
     goal.flatMap(({ fact, host, args, is }): readonly Wish[] => {
       const path = member(args, 'path')
       return makes.has(fact) && typeof path === 'string'

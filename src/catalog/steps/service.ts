@@ -3,7 +3,7 @@ import type { ServiceSpec } from '../../playbook/steps.ts'
 import type { Model } from '../../twin/estate.ts'
 import { exit } from '../os/model.ts'
 import { type Action, type Deed, scriptOf, type Site } from './action.ts'
-import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
 import { restartDeed } from './restart.ts'
 
 /** Matches the warning that `systemctl enable` prints, with exit code 0, for a unit without an [Install] section. */

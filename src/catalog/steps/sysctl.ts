@@ -3,7 +3,7 @@ import type { SysctlSpec } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
 import { type Action, type Answer, type Deed, goalArguments, type Site } from './action.ts'
-import { invalidValue, Mistake } from './mistake.ts'
+import { invalidValue, type Mistake } from './mistake.ts'
 import { fileSays } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
 

@@ -13,7 +13,7 @@ import {
   type Deed,
   type Site,
 } from './action.ts'
-import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
 import { fileSays } from './paths.ts'
 import { pretend, pretended } from './pretend.ts'
 

@@ -4,7 +4,7 @@ import type { CommandLine } from '../../playbook/steps.ts'
 import { exit } from '../os/model.ts'
 import { scriptOf, scriptOp, type Answer, type Site } from './action.ts'
 import { commandOf } from './command.ts'
-import { invalidKeys, Mistake } from './mistake.ts'
+import { invalidKeys, type Mistake } from './mistake.ts'
 
 export const TEST_SECONDS = 30
 const FILE = /\$\{\{\s*file\s*\}\}/g

@@ -4,7 +4,7 @@ import type { Check, Op } from '../../plan/step.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
 import { parseComparison, scriptOf, scriptOp, type Answer } from './action.ts'
-import { invalidValue, Mistake } from './mistake.ts'
+import { invalidValue, type Mistake } from './mistake.ts'
 import type { Placing } from './paths.ts'
 
 const LOOK_NAME = 'runbook-step-unpacked'

@@ -13,7 +13,7 @@ import {
   type Site,
 } from './action.ts'
 import { answerKeys, authorizedKeys, keysFact } from './authorizedKeys.ts'
-import { invalidValue, Mistake } from './mistake.ts'
+import { invalidValue, type Mistake } from './mistake.ts'
 import { accountName, readAccountName, readPath } from './paths.ts'
 import { answerPasswords, passwordFact, passwordHash } from './passwordHash.ts'
 import { pretend, pretended } from './pretend.ts'

@@ -4,7 +4,7 @@ import type { WaitForSpec } from '../../playbook/steps.ts'
 import { member, shown, textArg } from '../os/text.ts'
 import type { Action, Deed, Site } from './action.ts'
 import { lookIs } from './command.ts'
-import { invalidKeys, invalidValue, Mistake } from './mistake.ts'
+import { invalidKeys, invalidValue, type Mistake } from './mistake.ts'
 
 const LOOK_SECONDS = 5
 

@@ -97,6 +97,6 @@ describe('paths, asked of a real system', () => {
     expect(absolute('/etc/motd', [])).toBe('/etc/motd')
     expect(absolute('/etc/x/', [])).toBe('/etc/x')
     for (const path of ['etc', '/a/../b', '/a//b', '/a/./b', '', '/a\nb'])
-      expect(() => absolute(path, [])).toThrow('no plain')
+      expect(() => absolute(path, [])).toThrow('not a plain')
   })
 })
