@@ -3,19 +3,17 @@ import { RUNTIME, SAVE_STATE } from './haproxyStateFile.ts'
 import { nginxPaths } from './nginxConfig.ts'
 
 /**
- * Where SELinux is enforced, HAProxy may use few ports and NGINX fewer, which no test of a configuration tells. Sources: rhcs.te and apache.te of
- * github.com/fedora-selinux/selinux-policy; not tried on such a host.
+ * Shell functions for SELinux, which restricts the ports of HAProxy and NGINX in a way that a configuration test does not detect. Sources:
+ * rhcs.te and apache.te in github.com/fedora-selinux/selinux-policy. Not tested on an enforcing host.
  */
 const MAY_USE_PORTS = `enforced() { [ "$(getenforce 2>/dev/null)" = Enforcing ]; }
 allow() { case $(getsebool "$1") in *'--> on') ;; *) setsebool -P "$1" on ;; esac }`
 
 /**
- * Puts the tested candidate `$new` in place of `$cfg` and has `$unit` load it. Safe to repeat: without a candidate it only reloads. A
- * configuration that was not ours is kept beside the new one. The caller defines `prepare CONFIG` and `is_loaded`.
- *
- * `systemctl reload` only sends a signal and succeeds even if the new process cannot bind its ports. The old process also answers for a
- * moment longer. So the new one has to answer three times in a row. If it does not, the former configuration is put back: the next
- * restart would fail on the new one, again and again.
+ * Replaces `$cfg` with the tested candidate `$new` and reloads `$unit`. Keeps a backup of a hand-written configuration. Safe to repeat. The
+ * caller defines the shell functions `prepare CONFIG` and `is_loaded`.
+ * `systemctl reload` succeeds even if the new process cannot bind its ports, so the new process must answer three times in a row. Otherwise
+ * the previous configuration is restored, since every later restart would fail too.
  */
 const SWAP_AND_LOAD = `next=$cfg; [ ! -e "$new" ] || next=$new
 prepare "$next" || { [ ! -e "$cfg" ] || prepare "$cfg" >/dev/null 2>&1; exit 1; }
@@ -43,7 +41,7 @@ while [ "$answers" -lt 3 ]; do
 done
 rm -f "$cfg.former"`
 
-/** DNS names are looked up again. A name that does not resolve keeps its last address, and is refused if it never had one. */
+/** Activates HAProxy's candidate configuration. A DNS name that does not resolve keeps its last address; without one the script fails. */
 export const haproxyActivate = `set -u
 unit=haproxy cfg=${haproxyPaths.config} new=${haproxyPaths.candidate}
 ${RUNTIME}

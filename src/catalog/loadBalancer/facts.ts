@@ -4,16 +4,16 @@ import { nginxPaths } from './nginxConfig.ts'
 import type { ExternalSpec, ManagedSpec, Pool } from './pools.ts'
 import { haproxyState } from './scripts.ts'
 
-/** State of one server as HAProxy's runtime socket tells it. 'none': it is not checked. */
+/** State of a server as the balancer reports it. 'none' means that the server has no health check. */
 export type ServerState = 'up' | 'down' | 'drain' | 'maint' | 'none'
 
-/** What a balancer that runs now has loaded. */
+/** Identifies the configuration that a running balancer has loaded. */
 type Loaded = { readonly description: string }
 
-/** Servers by pool and host. */
+/** Server states by pool and host. */
 export type Servers = { readonly [pool: string]: { readonly [host: HostName]: ServerState } }
 
-/** Address and port to which the running process sends, by pool and host. A server whose name has never resolved is missing. */
+/** Address and port of each server, by pool and host. Servers whose name has never resolved are missing. */
 type Endpoints = {
   readonly [pool: string]: { readonly [host: HostName]: { readonly address: string; readonly port: number } }
 }
@@ -21,7 +21,7 @@ type Endpoints = {
 type RunningHaproxy = Loaded & {
   readonly servers: Servers
   readonly endpoints?: Endpoints
-  /** Present only while it keeps crashing; it then has neither description nor servers. */
+  /** Number of restarts, present only during a crash loop. The description and servers are then empty. */
   readonly restarts?: number
 }
 
@@ -32,31 +32,31 @@ export const haproxy: Fact<RunningHaproxy> = {
     'What the running HAProxy has loaded, from its runtime socket: {description, servers: {pool: {host: up|down|drain|maint|none}}, endpoints: {pool: {host: {address, port}}}}. While it keeps crashing: {restarts} and no servers. null: no HAProxy of ours runs.',
   scope: 'cluster',
   probe: () => ({ argv: ['sh', '-c', haproxyState, 'runbook-haproxy-state'] }),
-  reason: (seen, host) =>
-    seen?.restarts === undefined
+  reason: (running, host) =>
+    running?.restarts === undefined
       ? undefined
       : `HAProxy on ${host} keeps crashing; journalctl -u haproxy there says why`,
   parse: exit => {
     const restarts = /^Restarts: (\d+)$/m.exec(exit.stdout)?.[1]
     if (restarts !== undefined) return { description: '', servers: {}, restarts: Number(restarts) }
     if (exit.code === 3) return null
-    // A socket left by a process that is gone.
+    // A dead process has left its socket file behind.
     if (exit.code === 1 && /Connection refused/.test(exit.stderr)) return null
     return exit.code === 0 ? readHaproxy(exit.stdout) : undefined
   },
 }
 
-/** Reads `show info;show stat`. Undefined when either part is missing. */
+/** Parses the output of `show info;show stat`. Returns undefined if either part is missing. */
 export function readHaproxy(text: string): RunningHaproxy | undefined {
   const description = /^description: ?(.*)$/im.exec(text)?.[1]?.trim() ?? ''
   const lines = text.split('\n')
-  const at = lines.findIndex(line => line.startsWith('# pxname,'))
-  if (at < 0 || !/^Name: HAProxy/m.test(text)) return undefined
-  const columns = (lines[at] ?? '').slice(2).split(',')
+  const headerIndex = lines.findIndex(line => line.startsWith('# pxname,'))
+  if (headerIndex < 0 || !/^Name: HAProxy/m.test(text)) return undefined
+  const columns = (lines[headerIndex] ?? '').slice(2).split(',')
   const status = columns.indexOf('status')
   const servers: Record<string, Record<string, ServerState>> = {}
   const endpoints: Record<string, Endpoints[string]> = {}
-  for (const line of lines.slice(at + 1)) {
+  for (const line of lines.slice(headerIndex + 1)) {
     if (line === '') break
     const cells = line.split(',')
     const [pool, server] = cells
@@ -69,7 +69,7 @@ export function readHaproxy(text: string): RunningHaproxy | undefined {
   return { description, servers, endpoints }
 }
 
-/** 'UP', 'UP 1/3', 'DOWN', 'DRAIN', 'MAINT (via x/y)', 'no check' … */
+/** Maps a status such as 'UP 1/3', 'MAINT (via x/y)' or 'no check' to a server state. */
 function stateOf(status: string): ServerState {
   const word = status.split(' ')[0]?.toLowerCase() ?? ''
   return word === 'up' || word === 'down' || word === 'drain' || word === 'maint'
@@ -79,7 +79,6 @@ function stateOf(status: string): ServerState {
       : 'none'
 }
 
-/** Asked by its loopback port. */
 export const nginx: Fact<Loaded> = {
   name: 'loadBalancer.nginx',
   subject: (_, host) => `NGINX on ${host}`,
@@ -88,14 +87,13 @@ export const nginx: Fact<Loaded> = {
   probe: () => ({ argv: ['curl', '-sS', '--max-time', '5', `http://127.0.0.1:${nginxPaths.statusPort}/`] }),
   parse: exit => {
     if (exit.code === 7) return null
-    // A HAProxy of ours answers keepalived on the same port.
+    // HAProxy's status frontend for keepalived uses the same port.
     if (exit.code === 0 && exit.stdout.includes('Service ready.')) return null
     const found = /^(runbook [0-9a-f]{16})\s*$/.exec(exit.stdout)
     return exit.code === 0 && found?.[1] !== undefined ? { description: found[1] } : undefined
   },
 }
 
-/** Members of one product in a balancer somebody else owns. */
 export const external: Fact<{ readonly [host: HostName]: true }> = {
   name: 'loadBalancer.external',
   about:
@@ -121,33 +119,29 @@ export function askHaproxy(host: HostName) {
   return ask(haproxy, host)
 }
 
-/** The balancer of ours of this kind: null where none runs. */
+/** Builds the query for the configuration that a balancer program has loaded. The answer is null if the program is not running. */
 export function askBalancer(kind: ManagedSpec['kind'], host: HostName): Question<Loaded> {
   return ask<Loaded>(kind === 'haproxy' ? haproxy : nginx, host)
 }
 
-/** The one that a host had before the playbook named the other kind. */
 export function askOther({ kind }: ManagedSpec, host: HostName): Question<Loaded> {
   return askBalancer(kind === 'haproxy' ? 'nginx' : 'haproxy', host)
 }
 
-/** The running HAProxy has every pool's server in this state. */
-export function serversAre(lb: HostName, pools: readonly Pool[], state: ServerState, only?: HostName): Check {
+/** Builds a check that all servers of the pools, or just those on `onlyHost`, are in the given state. */
+export function serversAre(balancer: HostName, pools: readonly Pool[], state: ServerState, onlyHost?: HostName): Check {
   const servers = Object.fromEntries(
     pools.map(pool => [
       pool.name,
       Object.fromEntries(
-        pool.servers.filter(one => only === undefined || one.host === only).map(one => [one.host, state]),
+        pool.servers.filter(server => onlyHost === undefined || server.host === onlyHost).map(server => [server.host, state]),
       ),
     ]),
   )
-  return { ...askHaproxy(lb), is: { servers } }
+  return { ...askHaproxy(balancer), is: { servers } }
 }
 
-/**
- * A command of the playbook's own, under a name that says what it is for: readers of a plan and the twin know it by that.
- * The command runs as it is written.
- */
+/** Wraps a command from the playbook with a label that identifies it in plans and simulations. The command runs unchanged. */
 export function named(
   verb: 'add' | 'remove' | 'list',
   product: string,
@@ -157,24 +151,23 @@ export function named(
   return ['sh', '-c', 'shift 2; exec "$@"', `runbook-balancer-${verb}`, product, member, ...argv]
 }
 
-/** The words of one of the playbook's own commands, with {product}, {host}, {address} and {port} filled in. */
+/** Replaces {product}, {host}, {address} and {port} in a command from the playbook. */
 export function filled(
   argv: readonly string[],
-  words: { readonly [name: string]: string | number },
+  values: { readonly [name: string]: string | number },
 ): readonly string[] {
   return argv.map(word =>
-    word.replaceAll(/\{(product|host|address|port)\}/g, (whole, name: string) =>
-      String(words[name] ?? whole),
+    word.replaceAll(/\{(product|host|address|port)\}/g, (placeholder, name: string) =>
+      String(values[name] ?? placeholder),
     ),
   )
 }
 
-/** Who a product's members are. */
 export function askMembers({ host, list }: ExternalSpec, product: string) {
   return ask(external, host, { argv: filled(list, { product }), product })
 }
 
-/** `member` is (or shall be) among a product's members. */
+/** Builds a check that the external balancer lists `member` for the product. */
 export function listed(spec: ExternalSpec, product: string, member: HostName): Check {
   return { ...askMembers(spec, product), is: { [member]: true } }
 }

@@ -12,7 +12,7 @@ import { type ManagedSpec, MOVED, pools } from './pools.ts'
 import { findTakenPorts, takenPortPage } from './ports.ts'
 import { rendered } from './rendered.ts'
 
-/** What the running balancer says that a person should know before anything is done. */
+/** Checks the state of the balancer hosts before any step runs. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   const spec = topology.loadBalancer
   if (spec === undefined || spec.kind === 'external') return []
@@ -26,16 +26,16 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   ])
 }
 
-/** Configurations that somebody else wrote, or changed after us: the file is replaced as a whole, and with it whatever else it served. */
+/** Warns of hand-written or hand-edited configurations, since apply replaces the whole file. */
 function written(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   const { service: unit, config, description, text } = rendered(topology, spec)
   const sha256 = createHash('sha256').update(text).digest('hex')
   return spec.hosts.flatMap((host): readonly Finding[] => {
-    const now = answerTo(ask(file, host, { path: config }), facts)
+    const fileState = answerTo(ask(file, host, { path: config }), facts)
     const loaded = answerTo(askBalancer(spec.kind, host), facts)
     const isForeign = loaded === null && answerTo(ask(service, host, { name: unit }), facts)?.active === true
-    const isEdited = loaded?.description === description && now?.sha256 !== sha256
-    if (!now || !(isForeign || isEdited)) return []
+    const isEdited = loaded?.description === description && fileState?.sha256 !== sha256
+    if (!fileState || !(isForeign || isEdited)) return []
     return [
       {
         code: 'RB0873',
@@ -44,14 +44,14 @@ function written(topology: Topology, spec: ManagedSpec, facts: Facts): readonly 
         host,
         message: isForeign
           ? `${unit} runs on ${host} with a configuration that runbook has not written: all of ${config} is replaced`
-          : `${config} on ${host} was changed by hand, and the change goes`,
-        help: `the plan shows what goes${isForeign ? `, and it is kept as ${config}.before-runbook` : ''}; what is to stay needs a balancer of its own, or this one 'kind: external'`,
+          : `${config} on ${host} was changed by hand, and apply will overwrite the change`,
+        help: `the plan shows the lines that will be removed${isForeign ? `, and the old file is kept as ${config}.before-runbook` : ''}; to keep using them, move them to another balancer, or set 'kind: external'`,
       },
     ]
   })
 }
 
-/** Known before anything is done, and not only when HAProxy tests the configuration, which comes last. */
+/** Reports a HAProxy that is too old up front, since the configuration test is one of the last steps of a run. */
 function tooOld(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   const { text } = rendered(topology, spec)
   return spec.hosts.flatMap((host): readonly Finding[] => {
@@ -87,50 +87,50 @@ function out(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Find
   return spec.hosts.flatMap(host => {
     const servers = answerTo(askHaproxy(host), facts)?.servers
     if (!servers) return []
-    const elsewhere = topology.loadBalancer?.dtr?.servedBy ? [] : Object.keys(servers[MOVED] ?? {}).sort()
-    if (elsewhere.length > 0)
+    const migratedHosts = topology.loadBalancer?.dtr?.servedBy ? [] : Object.keys(servers[MOVED] ?? {}).sort()
+    if (migratedHosts.length > 0)
       return settle(topology, pages, [
         {
           code: 'RB1061',
           severity: 'error',
           path: ['loadBalancer', 'dtr'],
           host,
-          message: `${host} leads DTR's clients to the open registry on ${elsewhere.join(', ')}; this playbook would lead them back to DTR, which does not have what was pushed since`,
+          message: `${host} leads DTR's clients to the open registry on ${migratedHosts.join(', ')}; this playbook would lead them back to DTR, which does not have what was pushed since`,
           help: "write 'servedBy' under 'loadBalancer.dtr', as `runbook migrate` said; or go back with `runbook migrate FILE --to NEW --back`",
         },
       ])
-    const cutOff = topology.dtr ? [] : replicasIn(servers)
-    if (cutOff.length > 0)
+    const unlistedReplicas = topology.dtr ? [] : replicasIn(servers)
+    if (unlistedReplicas.length > 0)
       return settle(topology, pages, [
         {
           code: 'RB0876',
           severity: 'error',
           path: ['loadBalancer'],
           host,
-          message: `${host} leads clients to a registry on ${cutOff.join(', ')}, which the playbook does not name: they would be cut off`,
-          help: 'put `dtr:` back to keep it; if nobody needs it, accept RB0876',
+          message: `${host} leads clients to a registry on ${unlistedReplicas.join(', ')}, which the playbook does not name: they would be cut off`,
+          help: 'to keep DTR reachable, restore the `dtr:` section; otherwise accept RB0876 (`runbook explain accept` shows how)',
         },
       ])
-    const out = pools(topology).flatMap(pool =>
+    const drained = pools(topology).flatMap(pool =>
       pool.servers
         .map(server => [`${pool.name}/${server.host}`, servers[pool.name]?.[server.host]] as const)
         .filter(([, state]) => state === 'drain' || state === 'maint'),
     )
-    if (out.length === 0) return []
+    if (drained.length === 0) return []
     return [
       {
         code: 'RB0875',
         severity: 'warning' as const,
         path: ['loadBalancer'],
         host,
-        message: `taken out of ${host}'s pools: ${out.map(([name, state]) => `${name} (${String(state)})`).join(', ')}`,
-        help: 'apply puts every member back; leave apply alone while somebody works on these hosts',
+        message: `taken out of ${host}'s pools: ${drained.map(([name, state]) => `${name} (${String(state)})`).join(', ')}`,
+        help: 'apply re-enables every drained server, so do not run it while these hosts are under maintenance',
       },
     ]
   })
 }
 
-/** Hosts of replicas that the balancer sends clients to now. */
+/** Returns the DTR replica hosts that the balancer reports as up. */
 function replicasIn(servers: Servers): readonly string[] {
   const up = Object.entries(servers)
     .filter(([pool]) => pool.startsWith('dtr_'))
@@ -145,7 +145,7 @@ export const pages: readonly RulePage[] = [
     code: 'RB0642',
     title: 'HAProxy keeps crashing',
     severity: 'warning',
-    why: 'systemd restarts it each time, so the unit looks active while clients lose their connections. It counts as running again when it has stayed up for ten seconds.',
+    why: 'systemd restarts HAProxy after each crash, so the unit looks active while clients lose their connections. It counts as running again when it has stayed up for ten seconds.',
     fix: 'Read `journalctl -u haproxy` on the host. apply writes the configuration again, and fails if HAProxy still crashes.',
   },
   {
@@ -169,7 +169,7 @@ export const pages: readonly RulePage[] = [
     title: "The open registry serves DTR's clients, and the playbook does not say so",
     severity: 'error',
     acceptable: true,
-    why: 'After `runbook migrate FILE --to NEW --cutover` the balancer leads the clients of DTR to the open registry. A playbook that knows nothing of it would lead them back, and they would miss every image that was pushed since.',
+    why: 'After `runbook migrate FILE --to NEW --cutover` the balancer leads the clients of DTR to the open registry. A playbook without `servedBy` would send them back to DTR, and they would miss every image that was pushed since.',
     fix: 'Write `servedBy` under `loadBalancer.dtr` with the members of the open registry, or go back with `runbook migrate FILE --to NEW --back`, which copies those images first.',
   },
   {
@@ -177,14 +177,14 @@ export const pages: readonly RulePage[] = [
     title: "The balancer's configuration has lines that runbook did not write",
     severity: 'warning',
     acceptable: true,
-    why: "runbook writes the balancer's whole configuration. The next apply removes manual changes and everything else that it served.",
+    why: "runbook writes the balancer's whole configuration. The next apply removes manual changes and any other service that the balancer was configured for.",
     fix: 'Look at the difference in the plan. Move what has to stay to another balancer, or keep this one and write `kind: external`.',
   },
   {
     code: 'RB0875',
     title: 'A member is drained in the balancer',
     severity: 'warning',
-    why: 'Somebody took it out by hand, or an interrupted upgrade did. apply puts it back.',
+    why: 'The server was drained by hand or by an interrupted upgrade, so it gets no new connections. apply re-enables it.',
     fix: 'Finish the work on that host first, then run apply.',
   },
 ]

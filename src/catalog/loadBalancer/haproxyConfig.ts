@@ -1,7 +1,7 @@
 import { digest } from '../../plan/canonical.ts'
 import { endpoint, type Health, type Pool } from './pools.ts'
 
-/** Paths HAProxy and we agree on. /var/lib/haproxy exists in Debian's and Red Hat's package alike and survives a reboot. */
+/** HAProxy's file paths. /var/lib/haproxy exists in both Debian's and Red Hat's package and survives a reboot. */
 export const haproxyPaths = {
   config: '/etc/haproxy/haproxy.cfg',
   candidate: '/etc/haproxy/haproxy.cfg.runbook',
@@ -10,23 +10,20 @@ export const haproxyPaths = {
 } as const
 
 /**
- * A whole haproxy.cfg, the same text for every release from 1.8 on (see `haproxyReleases.ts`): a plan for a bare host shows it
- * before anybody knows which release that will get, and it still has to be read after the host's distribution was upgraded,
- * maybe twice. So `/_ping` is asked for by tcp-check: no way to give `option httpchk` a Host header is read by all of them.
- * What else differs from the manual's sample: a tunnel timeout of an hour, since DTR wants idle
- * connections kept for more than ten minutes; a check over TLS on every pool; a runtime socket that hands its listeners over
- * on reload; server states that survive a reload; a description that says which configuration the running process has read.
- * A server that refuses a connection hands it to another one, and one that fails its check is left out within about a second:
- * while DTR is upgraded or reconfigured its replicas restart in an order that nobody announces (see `steer`).
- * A DNS name starts with its last known address (`init-addr last`): waiting for a DNS server that is away can outlast systemd's start timeout.
- * @param alive a section of its own at the end
+ * Renders a complete haproxy.cfg that every release from 1.8 on accepts, since the release is unknown when a fresh host is planned.
+ * - Health checks use tcp-check: no syntax for `option httpchk` with a Host header works in all releases.
+ * - The tunnel timeout is an hour, since DTR needs idle connections kept for more than ten minutes.
+ * - Listeners and server states survive a reload. The description identifies the loaded configuration.
+ * - A refused connection is retried on another server, since DTR restarts replicas without notice during an upgrade.
+ * - A DNS name starts with its last known address, since waiting for a dead DNS server can exceed systemd's start timeout.
+ * @param statusFrontend an extra section for the end of the file
  */
 export function haproxyConfig(
   cluster: string,
   pools: readonly Pool[],
-  alive = '',
+  statusFrontend = '',
 ): { readonly text: string; readonly description: string } {
-  const body = `${why(pools)}\n${pools.map(frontAndBack).join('\n')}${alive}`
+  const body = `${why(pools)}\n${pools.map(frontAndBack).join('\n')}${statusFrontend}`
   const description = `runbook ${digest({ version: 1, cluster, body, head: head('') }).slice(0, 16)}`
   return {
     text: `# Written by runbook for ${cluster}. Changes made here are replaced by the next apply.\n${head(description)}\n${body}`,
@@ -36,11 +33,11 @@ export function haproxyConfig(
 
 const PING: Health = { path: '/_ping', answers: [200], isPlain: false }
 
-/** For whoever reads the plan or the file, and for the digest. */
+/** Renders the comment in haproxy.cfg that explains the health checks. */
 function why(pools: readonly Pool[]): string {
   const checks = pools.map(({ check = PING }) => `GET ${check.path} has to answer ${codes(check)}`)
-  const all = checks.length === 0 ? [`GET ${PING.path} has to answer ${codes(PING)}`] : checks
-  return `# Checks: ${[...new Set(all)].join(', ')}. Sent by tcp-check, since releases of HAProxy disagree on "option httpchk" with a Host header.`
+  const sentences = checks.length === 0 ? [`GET ${PING.path} has to answer ${codes(PING)}`] : checks
+  return `# Checks: ${[...new Set(sentences)].join(', ')}. Sent by tcp-check, since releases of HAProxy disagree on "option httpchk" with a Host header.`
 }
 
 function codes({ answers }: Health): string {
@@ -83,12 +80,12 @@ function frontAndBack({
   isSticky,
   check: health = PING,
 }: Pool): string {
-  const lines = servers.map(one => {
-    const check = one.checkPort === one.port ? 'check' : `check port ${one.checkPort}`
-    const isPlain = one.scheme === undefined ? health.isPlain : one.scheme === 'http'
-    return `    server ${one.host} ${endpoint(one.address, one.port)} ${check}${isPlain ? '' : ' check-ssl verify none'}`
+  const lines = servers.map(server => {
+    const check = server.checkPort === server.port ? 'check' : `check port ${server.checkPort}`
+    const isPlain = server.scheme === undefined ? health.isPlain : server.scheme === 'http'
+    return `    server ${server.host} ${endpoint(server.address, server.port)} ${check}${isPlain ? '' : ' check-ssl verify none'}`
   })
-  // A frontend with the name of a backend is refused from 3.3 on.
+  // HAProxy 3.3 and later refuse a frontend that has the same name as a backend.
   return `frontend ${name}_in
     bind ${endpoint(bind, port)}
     default_backend ${name}

@@ -1,19 +1,19 @@
 import { atLeast } from '../../plan/version.ts'
 
-/** A line of haproxy.cfg that only some releases read. */
+/** A directive of haproxy.cfg that only some releases accept. */
 interface Line {
   readonly line: RegExp
-  /** The first release that reads it. */
+  /** The first release that accepts the directive. */
   readonly from?: string
-  /** The first release that refuses it again. */
+  /** The first release that no longer accepts the directive. */
   readonly until?: string
-  /** What HAProxy says of it. */
+  /** HAProxy's error message when it rejects the directive. */
   readonly refusal: string
 }
 
 /**
- * What HAProxy reads from which release on, of all that our configuration has or had. Sources: its CHANGELOG and
- * doc/configuration.txt by tag, and `haproxy -c` of Debian's packages.
+ * Directives that runbook writes, or used to write, and that not every HAProxy release accepts. Sources: HAProxy's CHANGELOG,
+ * doc/configuration.txt, and `haproxy -c` of Debian's packages.
  */
 const LINES: readonly Line[] = [
   {
@@ -39,24 +39,24 @@ const LINES: readonly Line[] = [
   },
 ]
 
-/** The first line of a configuration that this release refuses, counted from 1, and why. Undefined: it reads them all. */
+/** Returns the first line (counted from 1) that this HAProxy release rejects, with the error message. */
 export function refusedLine(
   text: string,
   release: string,
 ): { readonly number: number; readonly why: string } | undefined {
   for (const [i, line] of text.split('\n').entries()) {
-    const found = LINES.find(
-      one =>
-        one.line.test(line) &&
-        ((one.from !== undefined && !atLeast(release, one.from)) ||
-          (one.until !== undefined && atLeast(release, one.until))),
+    const rejected = LINES.find(
+      directive =>
+        directive.line.test(line) &&
+        ((directive.from !== undefined && !atLeast(release, directive.from)) ||
+          (directive.until !== undefined && atLeast(release, directive.until))),
     )
-    if (found) return { number: i + 1, why: found.refusal }
+    if (rejected) return { number: i + 1, why: rejected.refusal }
   }
   return undefined
 }
 
-/** Distributions that Docker Enterprise runs on and whose own HAProxy does not read our configuration. */
+/** Supported distributions whose packaged HAProxy is too old for runbook's configuration. */
 const TOO_OLD: readonly {
   readonly of: readonly string[]
   readonly release: RegExp
@@ -66,7 +66,7 @@ const TOO_OLD: readonly {
   { of: ['ubuntu'], release: /^16\.04$/, haproxy: '1.6.3' },
 ]
 
-/** The HAProxy that a distribution brings, where that is too old for us. Package sources of the site may have a newer one. */
+/** Returns the version of the HAProxy that a distribution ships, if that version is too old. */
 export function tooOldIn(distribution: string, release: string): string | undefined {
-  return TOO_OLD.find(one => one.of.includes(distribution) && one.release.test(release))?.haproxy
+  return TOO_OLD.find(entry => entry.of.includes(distribution) && entry.release.test(release))?.haproxy
 }

@@ -1,12 +1,12 @@
 import { haproxyPaths } from './haproxyConfig.ts'
 
-/** Shell function `runtime COMMAND`: sends a command to HAProxy's runtime socket. */
+/** Shell function `runtime COMMAND`, which sends a command to HAProxy's runtime socket. */
 export const RUNTIME = `runtime() { echo "$1" | socat -t5 - UNIX-CONNECT:${haproxyPaths.socket}; }`
 
 /**
- * Reads the former configuration, the next one, and `show servers state`. Columns: 2 backend, 4 server, 5 address, 6 up (2) or down (0),
- * 7 maintenance (1) and drain (8), 11 and 12 the last check, 18 DNS name, 19 port. Columns after the 20th (TLS, port and address of the
- * check) are optional and override the configuration, so they are dropped [HAProxy's management guide, and src/server_state.c].
+ * awk program that merges the old configuration, the new one and `show servers state`. Columns: 2 backend, 4 server, 5 address, 6 up (2) or
+ * down (0), 7 maintenance (1) and drain (8), 11 and 12 last check, 18 DNS name, 19 port. Columns after the 20th would override the
+ * configuration and are dropped. Sources: HAProxy's management guide and src/server_state.c.
  */
 const RECONCILE = `BEGIN { print 1 }
 file != "state" && $1 == "backend" { pool = $2 }
@@ -22,15 +22,12 @@ file == "state" && NF >= 19 && (("next", $2, $4) in line) {
 }`
 
 /**
- * Shell function `save_state CONFIG [NAMES]`: writes the state file that HAProxy loads at its next reload or start. Needs `RUNTIME`.
- *
- * HAProxy lets that file override its configuration, so only the following is kept:
- * - drain and maintenance, always;
- * - the health of a server whose line in CONFIG is unchanged. A changed server starts as up, or as down if it is drained: setting it ready
- *   then waits for a real check;
- * - the address of an unchanged DNS name, unless it is among NAMES, which HAProxy is to look up again.
- *
- * If HAProxy does not run, the existing file is cleaned by the same rules.
+ * Shell function `save_state CONFIG [NAMES]`, which writes the state file that HAProxy loads at its next reload or start. Needs `RUNTIME`.
+ * That file overrides the configuration, so only the following is kept:
+ * - Drain and maintenance states.
+ * - The health of servers whose line in CONFIG is unchanged. A changed server starts as up, or as down if it is drained.
+ * - The addresses of unchanged DNS names, except for NAMES, which HAProxy resolves again.
+ * If HAProxy is not running, the existing file is filtered by the same rules.
  */
 export const SAVE_STATE = `save_state() (
   state=${haproxyPaths.state} former=${haproxyPaths.config}

@@ -15,7 +15,7 @@ import { activeChecks, rendered } from './rendered.ts'
 import { pages as rulePages, rules } from './rules.ts'
 import { status } from './status.ts'
 
-/** The load balancer in front of UCP and DTR: HAProxy or NGINX of our own, or somebody else's by its commands. */
+/** The load balancer in front of UCP, DTR or the open registry: either managed by runbook, or external and driven by the playbook's commands. */
 export const loadBalancer: Product = {
   name: 'loadBalancer',
   wanted: topology => topology.loadBalancer !== undefined,
@@ -23,11 +23,11 @@ export const loadBalancer: Product = {
   asks: topology => {
     const spec = topology.loadBalancer
     if (!spec || spec.kind === 'external') return []
-    const kept = topology.prune ? spec.hosts.map(askConfig) : []
+    const pruneQuestions = topology.prune ? spec.hosts.map(askConfig) : []
     return [
       ...spec.hosts.map(host => askOther(spec, host)),
       ...askPorts(topology, spec),
-      ...(shares(spec) ? questions(spec) : kept),
+      ...(shares(spec) ? questions(spec) : pruneQuestions),
     ]
   },
   plays: { converge },
@@ -44,14 +44,14 @@ export const loadBalancer: Product = {
 function healthy(topology: Topology): readonly Check[] {
   const spec = topology.loadBalancer
   if (!spec) return []
-  const all = pools(topology)
+  const allPools = pools(topology)
   if (spec.kind === 'external') {
-    return all
+    return allPools
       .filter(isMain)
       .flatMap(pool => pool.servers.map(server => listed(spec, pool.product, server.host)))
   }
   return spec.hosts.flatMap(host => [
     ...activeChecks(host, spec, rendered(topology, spec)),
-    ...(spec.kind === 'haproxy' ? [serversAre(host, all, 'up')] : []),
+    ...(spec.kind === 'haproxy' ? [serversAre(host, allPools, 'up')] : []),
   ])
 }

@@ -9,34 +9,33 @@ import { type Rendered, rendered } from './rendered.ts'
 import { endOld, reaches } from './scripts.ts'
 
 const section = 'Load balancer'
-/** Transfers in hand get this long to end. */
+/** Time allowed for open transfers to finish. */
 const TRANSFERS_SECONDS = 120
 const NOTHING = { run: [], goal: [], withinSeconds: 0 }
 
-/** Where clients are led from, and where to: the same playbook, but for who stands behind its balancer. */
+/** A switch of client traffic between two topologies that differ only in the servers behind the balancer. */
 export interface Leading {
   readonly from: Topology
   readonly to: Topology
-  /** What has to hold of those that clients are led to. */
+  /** Checks that the new servers must pass before they get clients. */
   readonly requires: readonly Check[]
 }
 
-/** What is done while clients are where they were, and what leads them away. */
+/** The steps of a cutover: `before` prepares it without affecting clients, `then` switches the traffic. */
 export interface Led {
   readonly before: readonly Step[]
   readonly then: (needs: readonly StepId[]) => readonly Step[]
 }
 
 /**
- * Leads clients from one set of servers to another. Beforehand each balancer tests its new configuration and reaches the new servers, so that the
- * change itself has little left that could fail: nothing undoes it, since clients push to the new servers at once. A reload leaves connections as
- * they are, so at the end those that still lead to the old servers are waited for.
+ * Plans switching clients from one set of servers to another. The switch cannot be undone, since clients push to the new servers at once. So
+ * each balancer first tests its new configuration and connects to the new servers. The last step waits for old connections to close.
  */
 export function lead(context: Context, { from, to, requires }: Leading): Led {
   const spec = to.loadBalancer
   if (spec === undefined) return { before: [], then: () => [] }
   const [before, after] = [pools(from), pools(to)]
-  const fresh = missingIn(before, after)
+  const newServers = missingIn(before, after)
   if (spec.kind === 'external')
     return {
       before: [],
@@ -47,27 +46,27 @@ export function lead(context: Context, { from, to, requires }: Leading): Led {
         ]),
     }
   return {
-    before: spec.hosts.map(host => tryOut(host, rendered(to, spec), fresh, context.after)),
+    before: spec.hosts.map(host => tryOut(host, rendered(to, spec), newServers, context.after)),
     then: needs => {
       const changed = managed({ ...context, topology: to, after: needs }, spec).map(step =>
         step.kind === 'loadBalancer.configure'
           ? {
               ...step,
-              title: `Have ${step.host} lead clients to ${fresh.map(({ host }) => host).join(', ')}`,
+              title: `Have ${step.host} lead clients to ${newServers.map(({ host }) => host).join(', ')}`,
               requires: [...step.requires, ...requires],
             }
           : step,
       )
-      const last = changed.filter(one => !changed.some(({ needs: all }) => all.includes(one.id)))
-      const gone = missingIn(after, before)
+      const finalSteps = changed.filter(step => !changed.some(({ needs: dependencies }) => dependencies.includes(step.id)))
+      const oldServers = missingIn(after, before)
       return [
         ...changed,
         ...spec.hosts.map(host =>
           finish(
             host,
             spec.kind,
-            gone,
-            last.map(({ id }) => id),
+            oldServers,
+            finalSteps.map(({ id }) => id),
           ),
         ),
       ]
@@ -75,25 +74,25 @@ export function lead(context: Context, { from, to, requires }: Leading): Led {
   }
 }
 
-/** Servers of main pools that the first ones do not have. */
-function missingIn(pools: readonly Pool[], others: readonly Pool[]): readonly Server[] {
-  const known = pools.map(({ name }) => name)
-  return others.filter(pool => isMain(pool) && !known.includes(pool.name)).flatMap(({ servers }) => servers)
+/** Returns the servers of the main pools that are in `newPools` but not in `oldPools`. */
+function missingIn(oldPools: readonly Pool[], newPools: readonly Pool[]): readonly Server[] {
+  const oldNames = oldPools.map(({ name }) => name)
+  return newPools.filter(pool => isMain(pool) && !oldNames.includes(pool.name)).flatMap(({ servers }) => servers)
 }
 
-function tryOut(host: HostName, made: Rendered, servers: readonly Server[], needs: readonly StepId[]): Step {
+function tryOut(host: HostName, rendering: Rendered, servers: readonly Server[], needs: readonly StepId[]): Step {
   return {
     ...plain,
     id: `loadBalancer.try@${host}`,
     kind: 'loadBalancer.try',
-    title: `See that ${host} takes the new configuration and reaches ${servers.map(one => one.host).join(', ')}`,
+    title: `See that ${host} takes the new configuration and reaches ${servers.map(server => server.host).join(', ')}`,
     section,
     host,
     needs,
     run: [
-      { write: made.candidate, content: made.text, mode: '0644', replaces: made.config },
-      { exec: { argv: made.test }, timeoutSeconds: 30 },
-      { exec: { argv: ['rm', '-f', made.candidate] }, timeoutSeconds: 30 },
+      { write: rendering.candidate, content: rendering.text, mode: '0644', replaces: rendering.config },
+      { exec: { argv: rendering.test }, timeoutSeconds: 30 },
+      { exec: { argv: ['rm', '-f', rendering.candidate] }, timeoutSeconds: 30 },
       {
         exec: { argv: ['sh', '-c', reaches, 'runbook-balancer-reaches', ...servers.map(placeOf)] },
         timeoutSeconds: 120,
@@ -114,13 +113,13 @@ function placeOf({ address, port }: Server): string {
 function finish(
   host: HostName,
   kind: 'haproxy' | 'nginx',
-  gone: readonly Server[],
+  oldServers: readonly Server[],
   needs: readonly StepId[],
 ): Step {
-  const places = new Set(gone.map(placeOf))
+  const endpoints = new Set(oldServers.map(placeOf))
   const run: Op = {
     exec: {
-      argv: ['sh', '-c', endOld, 'runbook-balancer-end-old', kind, String(TRANSFERS_SECONDS), ...places],
+      argv: ['sh', '-c', endOld, 'runbook-balancer-end-old', kind, String(TRANSFERS_SECONDS), ...endpoints],
     },
     timeoutSeconds: TRANSFERS_SECONDS + 60,
   }
@@ -141,17 +140,17 @@ function finish(
   }
 }
 
-/** Members of the main pools that the other ones do not have, each added or removed by the playbook's commands. */
+/** Returns steps that add (or remove) each member of `sourcePools` that is not in `others`, with the playbook's commands. */
 function moves(
   spec: ExternalSpec,
-  of: readonly Pool[],
+  sourcePools: readonly Pool[],
   others: readonly Pool[],
   isRemoved = false,
 ): readonly Step[] {
   const known = new Set(
-    others.filter(isMain).flatMap(pool => pool.servers.map(one => `${pool.name} ${one.host}`)),
+    others.filter(isMain).flatMap(pool => pool.servers.map(server => `${pool.name} ${server.host}`)),
   )
-  return of.filter(isMain).flatMap(({ name, product, servers }) =>
+  return sourcePools.filter(isMain).flatMap(({ name, product, servers }) =>
     servers
       .filter(({ host }) => !known.has(`${name} ${host}`))
       .map((server): Step => {
@@ -159,8 +158,8 @@ function moves(
           exec: { argv: named(verb, product, server.host, filled(spec[verb], { product, ...server })) },
           timeoutSeconds: 120,
         })
-        const isThere = { goal: [listed(spec, product, server.host)], withinSeconds: 60 }
-        const isGone = { goal: [], withinSeconds: 0 }
+        const addedGoal = { goal: [listed(spec, product, server.host)], withinSeconds: 60 }
+        const removedGoal = { goal: [], withinSeconds: 0 }
         return {
           ...plain,
           id: `loadBalancer.${isRemoved ? 'remove' : 'add'}-${product}@${spec.host}:${server.host}`,
@@ -170,7 +169,7 @@ function moves(
           host: spec.host,
           needs: [],
           run: [command(isRemoved ? 'remove' : 'add')],
-          ...(isRemoved ? { ...isGone, opaque: true as const } : isThere),
+          ...(isRemoved ? { ...removedGoal, opaque: true as const } : addedGoal),
           takes: { p50Seconds: 2, p90Seconds: 20 },
         }
       }),
@@ -179,7 +178,7 @@ function moves(
 
 function inOrder(after: readonly StepId[], steps: readonly Step[]): readonly Step[] {
   return steps.map((step, i) => {
-    const before = steps[i - 1]
-    return { ...step, needs: before === undefined ? after : [before.id] }
+    const previous = steps[i - 1]
+    return { ...step, needs: previous === undefined ? after : [previous.id] }
   })
 }

@@ -12,57 +12,57 @@ import { refusedLine } from './haproxyReleases.ts'
 import { nginxPaths } from './nginxConfig.ts'
 import { keepBalancer, peekBalancer } from './state.ts'
 
-/** A status is what this many milliseconds of checks have made of it: `inter 1s fall 2 rise 2`. */
+/** Time that HAProxy's health checks need to settle a server's status (`inter 1s fall 2 rise 2`). */
 const CHECKED_AFTER_MS = 2_000
 
-/** How the twin's balancers answer. Somebody else's keeps its members at `estate.shared.balancer`: product → hosts. */
+/** Simulates balancer commands. An external balancer's members are stored in `estate.shared.balancer`, by product. */
 export const model: Model = (line, host, estate) => {
-  const shared = sharing(line, host, estate)
-  if (shared) return shared
-  const [program, ...words] = line.argv
-  const named = program === 'sh' && words[0] === '-c' ? (words[2] ?? '') : ''
-  if (named === 'runbook-install' && words.some(word => word === 'haproxy' || word === 'nginx'))
-    return install(words.slice(3), host)
-  if (program === 'haproxy' && words[0] === '-c') return test(estate, host, words.at(-1) ?? '', 'haproxy')
-  if (program === 'nginx' && words[0] === '-t') return test(estate, host, words.at(-1) ?? '', 'nginx')
-  if (named === 'runbook-haproxy-activate') return activate(estate, host, 'haproxy', haproxyPaths)
-  if (named === 'runbook-nginx-activate') return activate(estate, host, 'nginx', nginxPaths)
-  if (named === 'runbook-make-way') {
-    const old = osOf(estate, host).services[words[3] ?? '']
-    if (!old) return exit(5, '', `Failed to stop ${words[3] ?? ''}.service\n`)
-    old.active = false
-    const isNginx = words.at(-1) === 'runbook-nginx-activate'
-    const end = activate(estate, host, isNginx ? 'nginx' : 'haproxy', isNginx ? nginxPaths : haproxyPaths)
-    old.active = end.code !== 0
-    old.enabled = old.active
-    return end
+  const addressResult = sharing(line, host, estate)
+  if (addressResult) return addressResult
+  const [program, ...args] = line.argv
+  const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
+  if (scriptName === 'runbook-install' && args.some(word => word === 'haproxy' || word === 'nginx'))
+    return install(args.slice(3), host)
+  if (program === 'haproxy' && args[0] === '-c') return test(estate, host, args.at(-1) ?? '', 'haproxy')
+  if (program === 'nginx' && args[0] === '-t') return test(estate, host, args.at(-1) ?? '', 'nginx')
+  if (scriptName === 'runbook-haproxy-activate') return activate(estate, host, 'haproxy', haproxyPaths)
+  if (scriptName === 'runbook-nginx-activate') return activate(estate, host, 'nginx', nginxPaths)
+  if (scriptName === 'runbook-make-way') {
+    const replaced = osOf(estate, host).services[args[3] ?? '']
+    if (!replaced) return exit(5, '', `Failed to stop ${args[3] ?? ''}.service\n`)
+    replaced.active = false
+    const isNginx = args.at(-1) === 'runbook-nginx-activate'
+    const result = activate(estate, host, isNginx ? 'nginx' : 'haproxy', isNginx ? nginxPaths : haproxyPaths)
+    replaced.active = result.code !== 0
+    replaced.enabled = replaced.active
+    return result
   }
-  if (named === 'runbook-haproxy-state') return tell(estate, host)
-  if (named === 'runbook-haproxy-idle') return runs(estate, host, 'haproxy') ? exit(0) : exit(1)
-  if (named === 'runbook-haproxy-set') return set(estate, host, words.slice(3))
-  // Who is renewed when is over before anybody looks here: what is left is that all are ready in the end.
-  if (named === 'runbook-balancer-end-old' || named === 'runbook-balancer-reaches') return exit(0)
-  if (named === 'runbook-haproxy-steer') return runs(estate, host, 'haproxy') ? exit(0) : exit(1)
-  if (named === 'runbook-haproxy-steer-end') return set(estate, host, ['ready', ...words.slice(3)])
-  if (named.startsWith('runbook-balancer-')) return external(estate, named, words[3] ?? '', words[4] ?? '')
-  if (program === 'curl' && words.at(-1) === `http://127.0.0.1:${nginxPaths.statusPort}/`) {
-    const found = peekBalancer(estate, host)
-    if (found?.config.includes('monitor-uri') && runs(estate, host, 'haproxy'))
+  if (scriptName === 'runbook-haproxy-state') return tell(estate, host)
+  if (scriptName === 'runbook-haproxy-idle') return runs(estate, host, 'haproxy') ? exit(0) : exit(1)
+  if (scriptName === 'runbook-haproxy-set') return set(estate, host, args.slice(3))
+  // Connections and steering are not simulated; only the final state of the servers is.
+  if (scriptName === 'runbook-balancer-end-old' || scriptName === 'runbook-balancer-reaches') return exit(0)
+  if (scriptName === 'runbook-haproxy-steer') return runs(estate, host, 'haproxy') ? exit(0) : exit(1)
+  if (scriptName === 'runbook-haproxy-steer-end') return set(estate, host, ['ready', ...args.slice(3)])
+  if (scriptName.startsWith('runbook-balancer-')) return external(estate, scriptName, args[3] ?? '', args[4] ?? '')
+  if (program === 'curl' && args.at(-1) === `http://127.0.0.1:${nginxPaths.statusPort}/`) {
+    const balancer = peekBalancer(estate, host)
+    if (balancer?.config.includes('monitor-uri') && runs(estate, host, 'haproxy'))
       return exit(0, '<html><body><h1>200 OK</h1>\nService ready.\n</body></html>\n')
-    if (found?.kind !== 'nginx' || !runs(estate, host, 'nginx'))
+    if (balancer?.kind !== 'nginx' || !runs(estate, host, 'nginx'))
       return exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1 port 8182: Connection refused\n')
-    return exit(0, `${/return 200 "(runbook [0-9a-f]{16})/.exec(found.config)?.[1] ?? ''}\n`)
+    return exit(0, `${/return 200 "(runbook [0-9a-f]{16})/.exec(balancer.config)?.[1] ?? ''}\n`)
   }
   return undefined
 }
 
-function external(estate: Estate, named: string, product: string, member: string): Exit {
-  const kept = (estate.shared['balancer'] ?? {}) as { readonly [product: string]: readonly string[] }
-  const members = kept[product] ?? []
-  if (named === 'runbook-balancer-list') return exit(0, members.map(one => `${one}\n`).join(''))
-  const others = members.filter(one => one !== member)
-  const after = named === 'runbook-balancer-add' ? [...others, member].sort() : others
-  estate.shared['balancer'] = { ...(kept as { [product: string]: string[] }), [product]: after }
+function external(estate: Estate, scriptName: string, product: string, member: string): Exit {
+  const membersByProduct = (estate.shared['balancer'] ?? {}) as { readonly [product: string]: readonly string[] }
+  const members = membersByProduct[product] ?? []
+  if (scriptName === 'runbook-balancer-list') return exit(0, members.map(name => `${name}\n`).join(''))
+  const others = members.filter(name => name !== member)
+  const updated = scriptName === 'runbook-balancer-add' ? [...others, member].sort() : others
+  estate.shared['balancer'] = { ...(membersByProduct as { [product: string]: string[] }), [product]: updated }
   return exit(0)
 }
 
@@ -75,7 +75,7 @@ function install(names: readonly string[], host: string): ReturnType<Model> {
       for (const name of wanted) {
         os.packages[name] ??= os.archive[name]?.version ?? '1.0'
         if (name === 'haproxy' || name === 'nginx') os.services[name] ??= { active: true, enabled: true }
-        // It does not start without a configuration.
+        // keepalived does not start without a configuration.
         if (name === 'keepalived') os.services[name] ??= { active: false, enabled: true }
       }
       return exit(0, wanted.map(name => `Setting up ${name} ...\n`).join(''))
@@ -87,7 +87,6 @@ function runs(estate: Estate, host: string, service: 'haproxy' | 'nginx'): boole
   return estate.hosts[host]?.up === true && osOf(estate, host).services[service]?.active === true
 }
 
-/** Brackets, a server line with its address, and what this release of HAProxy does not read are what the twin's config test knows of a bad file. */
 function test(estate: Estate, host: string, path: string, kind: 'haproxy' | 'nginx'): Exit {
   const release = osOf(estate, host).packages[kind]
   if (release === undefined) return exit(127, '', `sh: 1: ${kind}: not found\n`)
@@ -161,14 +160,14 @@ function activate(
 /** A `server` line of haproxy.cfg. */
 interface ConfiguredServer {
   readonly host: string
-  /** Port of the health check. */
+  /** Port used for the health check. */
   readonly port: number
   /** Address and port to which clients are sent. */
   readonly endpoint: string
   readonly checksOverTls: boolean
 }
 
-/** Servers of a configuration by pool, in HAProxy's own words. */
+/** Parses the `server` lines of haproxy.cfg, grouped by backend. */
 export function serversOf(config: string): { readonly [pool: string]: readonly ConfiguredServer[] } {
   const pools: Record<string, ConfiguredServer[]> = {}
   let pool = ''
@@ -184,69 +183,69 @@ export function serversOf(config: string): { readonly [pool: string]: readonly C
   return pools
 }
 
-/** Health of one server: what `/_ping` of its host says, once the checks have had their time. */
+/** Returns the status that HAProxy would report for a server, from its admin state and its simulated health check. */
 export function serverState(
   estate: Estate,
-  lb: string,
+  balancer: string,
   pool: string,
   server: Pick<ConfiguredServer, 'host' | 'port'> & Partial<ConfiguredServer>,
 ): 'UP' | 'DOWN' | 'DRAIN' | 'MAINT' {
-  const found = peekBalancer(estate, lb)
-  const admin = found?.admin[`${pool}/${server.host}`]
+  const balancerState = peekBalancer(estate, balancer)
+  const admin = balancerState?.admin[`${pool}/${server.host}`]
   if (admin === 'drain') return 'DRAIN'
   if (admin === 'maint') return 'MAINT'
-  // HAProxy takes every server as up until the first checks say otherwise.
-  if (found && estate.clockMs - found.loadedMs < CHECKED_AFTER_MS) return 'UP'
-  const well = pool.startsWith('dtr')
+  // HAProxy treats every server as up until the first health checks have run.
+  if (balancerState && estate.clockMs - balancerState.loadedMs < CHECKED_AFTER_MS) return 'UP'
+  const isHealthy = pool.startsWith('dtr')
     ? pingOf(estate, server.host, server.port)?.code === 200
     : pool === 'registry'
       ? [200, 401].includes(answerOf(estate, server.host, server.port)) &&
         server.checksOverTls !== !registrySpeaksTls(estate, server.host)
       : controllerOn(estate, server.host)?.healthy === true
-  return well ? 'UP' : 'DOWN'
+  return isHealthy ? 'UP' : 'DOWN'
 }
 
 function registrySpeaksTls(estate: Estate, host: string): boolean {
   return /^ +tls:/m.test(runningOn(estate, host)?.[registryPaths.config] ?? '')
 }
 
-/** In the columns of HAProxy 2.6's socket, see test/fixtures/haproxy; most of those behind `status` are left out. */
+/** Imitates `show info;show stat` of HAProxy 2.6 (see test/fixtures/haproxy), without most columns after `status`. */
 function tell(estate: Estate, host: string): Exit {
-  const found = peekBalancer(estate, host)
-  if (found?.kind !== 'haproxy' || !runs(estate, host, 'haproxy')) return exit(3)
-  const description = /^ {4}description (.*)$/m.exec(found.config)?.[1] ?? ''
-  const rows = Object.entries(serversOf(found.config)).flatMap(([pool, servers]) =>
+  const balancer = peekBalancer(estate, host)
+  if (balancer?.kind !== 'haproxy' || !runs(estate, host, 'haproxy')) return exit(3)
+  const description = /^ {4}description (.*)$/m.exec(balancer.config)?.[1] ?? ''
+  const rows = Object.entries(serversOf(balancer.config)).flatMap(([pool, servers]) =>
     servers.map(
       server =>
         `${pool},${server.host},0,0,0,0,,0,0,0,,0,,0,0,0,0,${serverState(estate, host, pool, server)},1,1,0,${server.endpoint},\n`,
     ),
   )
-  const head =
+  const header =
     '# pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,weight,act,bck,addr,'
   return exit(
     0,
-    `Name: HAProxy\nVersion: ${osOf(estate, host).packages['haproxy'] ?? ''}\ndescription: ${description}\n\n${head}\n${rows.join('')}\n`,
+    `Name: HAProxy\nVersion: ${osOf(estate, host).packages['haproxy'] ?? ''}\ndescription: ${description}\n\n${header}\n${rows.join('')}\n`,
   )
 }
 
 function set(estate: Estate, host: string, [state = '', ...servers]: readonly string[]): Exit {
-  const found = peekBalancer(estate, host)
-  if (!found || !runs(estate, host, 'haproxy'))
+  const balancer = peekBalancer(estate, host)
+  if (!balancer || !runs(estate, host, 'haproxy'))
     return exit(
       1,
       '',
       'socat[1] E connect(5, AF=1 "/var/lib/haproxy/runbook.sock", 31): Connection refused\n',
     )
-  const known = Object.entries(serversOf(found.config)).flatMap(([pool, list]) =>
-    list.map(one => `${pool}/${one.host}`),
+  const known = Object.entries(serversOf(balancer.config)).flatMap(([pool, list]) =>
+    list.map(server => `${pool}/${server.host}`),
   )
-  const admin: { [server: string]: string } = { ...found.admin }
+  const admin: { [server: string]: string } = { ...balancer.admin }
   for (const server of servers) {
     if (!known.includes(server) && state === 'drain') continue
     if (!known.includes(server)) return exit(1, '', `${server}: No such server.\n`)
     if (state === 'ready') Reflect.deleteProperty(admin, server)
     else admin[server] = state
   }
-  keepBalancer(estate, host, { ...found, admin })
+  keepBalancer(estate, host, { ...balancer, admin })
   return exit(0)
 }

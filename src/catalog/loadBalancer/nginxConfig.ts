@@ -2,21 +2,17 @@ import { digest } from '../../plan/canonical.ts'
 import type { HostName } from '../../plan/step.ts'
 import { endpoint, type Pool } from './pools.ts'
 
-/** Paths NGINX and we agree on, and the loopback port that tells which configuration is running. */
+/** NGINX's file paths, and the loopback port that reports which configuration is loaded. */
 export const nginxPaths = {
   config: '/etc/nginx/nginx.conf',
   candidate: '/etc/nginx/nginx.conf.runbook',
-  /** Last addresses of DNS names, and the `server` lines made of them. */
+  /** Folder with the last known addresses of DNS names and the `server` lines generated from them. */
   names: '/etc/nginx/runbook-names',
   resolveNames: '/usr/local/sbin/runbook-nginx-names',
   statusPort: 8182,
 } as const
 
-/**
- * A whole nginx.conf with a `stream` block. Open-source NGINX checks streams only passively, so a
- * replica that takes connections and fails `/_ping` stays in; HAProxy is the better choice. `down` hosts get no new
- * connections. The loopback server answers with the digest of the configuration that is running.
- */
+/** Renders a complete nginx.conf. Hosts in `down` get no new connections. A loopback server reports the digest of the loaded configuration. */
 export function nginxConfig(
   cluster: string,
   pools: readonly Pool[],
@@ -50,23 +46,22 @@ http {
 `
 }
 
-/** True for a DNS name, which `nginxNames.ts` looks up in place of NGINX. */
 export function isName(address: string): boolean {
   return !address.includes(':') && /[a-z]/i.test(address)
 }
 
 function upstream({ name, bind, port, servers, isSticky }: Pool, down: readonly HostName[]): string {
-  // NGINX never pauses the only server of an upstream. A server by name has a placeholder beside it, so that has to be said.
-  const maxFails = servers.length === 1 && servers.every(one => isName(one.address)) ? 0 : 2
+  // NGINX never marks a lone server as failed. A server given by DNS name has a placeholder beside it, so that needs an explicit max_fails=0.
+  const maxFails = servers.length === 1 && servers.every(server => isName(server.address)) ? 0 : 2
   const options = (host: HostName) =>
     `max_fails=${maxFails} fail_timeout=30s${down.includes(host) ? ' down' : ''}`
-  const lines = servers.map(one =>
-    isName(one.address)
-      ? `# resolve ${name} ${one.address} ${one.port} ${options(one.host)}`
-      : `server ${endpoint(one.address, one.port)} ${options(one.host)};`,
+  const lines = servers.map(server =>
+    isName(server.address)
+      ? `# resolve ${name} ${server.address} ${server.port} ${options(server.host)}`
+      : `server ${endpoint(server.address, server.port)} ${options(server.host)};`,
   )
-  // A pattern may match no file, and an upstream needs a server: so the configuration passes its test before any name is looked up.
-  if (servers.some(one => isName(one.address)))
+  // The include pattern may match no file yet. The placeholder server lets the configuration pass its test before names are resolved.
+  if (servers.some(server => isName(server.address)))
     lines.push(`include ${nginxPaths.names}/${name}[.]conf;`, 'server 127.0.0.1:1 down;')
   return `    upstream ${name} {
         ${isSticky ? 'hash $remote_addr consistent' : 'least_conn'};

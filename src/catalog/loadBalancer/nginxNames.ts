@@ -1,9 +1,9 @@
 import { nginxPaths } from './nginxConfig.ts'
 
 /**
- * NGINX refuses to start if the name of an upstream server does not resolve. So nginx.conf has such a server as a comment,
- * `# resolve POOL NAME PORT OPTIONS`, and this script writes its `server` lines into a file that the upstream includes.
- * Argument: the configuration. Exit 1: a name has never resolved.
+ * Resolves the DNS names of upstream servers, since NGINX refuses to start if a name does not resolve. nginx.conf lists such servers as `#
+ * resolve POOL NAME PORT OPTIONS`, and this script writes their `server` lines into an included file.
+ * Argument: the configuration file. Exit 1: a name has never resolved.
  */
 export const resolveNamesScript = `#!/bin/sh
 # Written by runbook. Looks up the names of NGINX's servers. A name that does not resolve keeps its last addresses.
@@ -25,7 +25,7 @@ for pool in $(column 1); do
 done
 `
 
-/** Files that a configuration with DNS names needs. Names are looked up at each start, too, as NGINX itself would. */
+/** Files needed by a configuration with DNS names. The systemd drop-in resolves the names again at each start. */
 export const nameFiles = [
   { path: nginxPaths.resolveNames, text: resolveNamesScript, mode: '0755' },
   {

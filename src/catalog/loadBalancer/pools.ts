@@ -3,94 +3,91 @@ import type { Frontend, LoadBalancerSpec, Topology } from '../../playbook/topolo
 import { flagValue } from '../extraFlags.ts'
 import { registryPools } from '../registry/front.ts'
 
-/** A balancer we configure ourselves. */
+/** A balancer that runbook installs and configures. */
 export type ManagedSpec = Extract<LoadBalancerSpec, { kind: 'haproxy' | 'nginx' }>
-/** A balancer somebody else owns, reached by commands. */
+/** A balancer that runbook controls only through the playbook's add, remove and list commands. */
 export type ExternalSpec = Extract<LoadBalancerSpec, { kind: 'external' }>
 
 export interface Server {
-  /** The playbook's host name: also the server's name in the balancer. */
+  /** The playbook's name for the host, also used as the server's name in the balancer. */
   readonly host: HostName
   readonly address: string
   readonly port: number
-  /** Where `/_ping` answers over TLS; may differ from `port`. */
+  /** Port of the health check; may differ from `port`. */
   readonly checkPort: number
   /** Overrides `isPlain` of the pool's check while TLS is turned on or off, one server at a time. */
   readonly scheme?: 'http' | 'https'
 }
 
-/** One port in front, the servers behind it. */
+/** A port on which the balancer listens, and the servers behind it. */
 export interface Pool {
-  /** 'dtr_https': name of the backend. */
+  /** Name of the backend, such as 'dtr_https'. */
   readonly name: string
   readonly product: 'ucp' | 'dtr' | 'registry'
   readonly bind: string
   readonly port: number
-  /** Name clients use: sent as Host with each check, as products refuse names they do not know. */
+  /** Host name that clients use. Health checks send it as the Host header, since the products refuse unknown names. */
   readonly clientName: string
   readonly servers: readonly Server[]
-  /** How a server shows that it is well. Absent: `/_ping` answers 200 over TLS. */
+  /** The health check. Default: `/_ping` must answer 200 over TLS. */
   readonly check?: Health
-  /** All connections from one client address go to one server. */
+  /** True if all connections from one client address go to the same server. */
   readonly isSticky?: boolean
 }
 
-/** A request that a server has to answer with one of these codes. */
+/** An HTTP health check: the path to request and the accepted status codes. */
 export interface Health {
   readonly path: string
   readonly answers: readonly number[]
-  /** It speaks no TLS. */
+  /** True if the server uses plain HTTP instead of TLS. */
   readonly isPlain: boolean
 }
 
-/** The one pool of a product that its clients need: a balancer of somebody else gets its members. */
+/** True for the pool that serves a product's main port. External balancers get only these pools. */
 export function isMain({ name }: Pool): boolean {
   return name === 'registry' || name.endsWith('_https')
 }
 
-/**
- * All pools in a stable order: UCP's controller port and Kubernetes' 6443, DTR's TLS port and plain 80 (it only
- * redirects), the open registry's port. TLS is passed through, never terminated.
- */
+/** Returns all pools in a stable order: UCP, Kubernetes, DTR over HTTPS and HTTP, the open registry. TLS is passed through, never terminated. */
 export function pools(topology: Topology): readonly Pool[] {
   const { loadBalancer, ucp, dtr } = topology
   if (!loadBalancer) return []
-  const all: Pool[] = []
+  const result: Pool[] = []
   if (loadBalancer.ucp && ucp) {
     const { controllerPort } = ucp
     const servers = (port: number) => ucp.managers.map(host => server(topology, host, port, controllerPort))
-    all.push(pool('ucp_https', 'ucp', loadBalancer.ucp, loadBalancer.ucp.port, servers(controllerPort)))
+    result.push(pool('ucp_https', 'ucp', loadBalancer.ucp, loadBalancer.ucp.port, servers(controllerPort)))
     const kubePort = Number(flagValue(ucp.extraFlags, '--kube-apiserver-port')?.value ?? KUBE_PORT)
-    all.push(pool('ucp_kube', 'ucp', loadBalancer.ucp, kubePort, servers(kubePort)))
+    result.push(pool('ucp_kube', 'ucp', loadBalancer.ucp, kubePort, servers(kubePort)))
   }
   const front = loadBalancer.dtr
-  if (front?.servedBy) all.push(moved(front, front.servedBy))
+  if (front?.servedBy) result.push(moved(front, front.servedBy))
   else if (front && dtr) {
-    const https = dtr.replicas.map(one => server(topology, one.host, one.httpsPort, one.httpsPort))
-    const http = dtr.replicas.map(one => server(topology, one.host, one.httpPort, one.httpsPort))
-    all.push(pool('dtr_https', 'dtr', front, front.port, https))
-    // Somebody else may own 80 on that address: the plain port is a convenience, not worth a clash.
-    const taken = all.some(
-      one => one.port === 80 && (one.bind === front.bind || one.bind === '*' || front.bind === '*'),
+    const https = dtr.replicas.map(entry => server(topology, entry.host, entry.httpsPort, entry.httpsPort))
+    const http = dtr.replicas.map(entry => server(topology, entry.host, entry.httpPort, entry.httpsPort))
+    result.push(pool('dtr_https', 'dtr', front, front.port, https))
+    // Port 80 only redirects to HTTPS, so DTR goes without it if another pool already uses that port.
+    const isPort80Taken = result.some(
+      entry => entry.port === 80 && (entry.bind === front.bind || entry.bind === '*' || front.bind === '*'),
     )
-    if (!taken) all.push(pool('dtr_http', 'dtr', front, 80, http))
+    if (!isPort80Taken) result.push(pool('dtr_http', 'dtr', front, 80, http))
   }
-  return [...all, ...registryPools(topology)]
+  return [...result, ...registryPools(topology)]
 }
 
-/** DTR's name, behind which the open registry answers. No prefix of DTR's own pools: what is done to a replica does not touch it. */
+/** Pool that sends DTR's clients to the open registry after a migration. The name lacks the prefix `dtr`, so draining a DTR replica skips it. */
 export const MOVED = 'moved_https'
 
 function moved(front: Frontend, members: NonNullable<Frontend['servedBy']>): Pool {
-  const servers = Object.entries(members).map(([host, at]): Server => {
-    const { hostname, port } = new URL(`tcp://${at}`)
+  const servers = Object.entries(members).map(([host, addressAndPort]): Server => {
+    const { hostname, port } = new URL(`tcp://${addressAndPort}`)
     return { host, address: hostname.replace(/^\[|\]$/g, ''), port: Number(port), checkPort: Number(port) }
   })
   const check = { path: '/v2/', answers: [200, 401], isPlain: false }
   return { ...pool(MOVED, 'dtr', front, front.port, servers), check }
 }
 
-/** Unless the installer was told another; client bundles name that one, so the balancer has it in front, too. */
+/** Default port of the Kubernetes API server. Client bundles use this port, so the balancer listens on it too. */
 const KUBE_PORT = 6443
 
 function pool(
@@ -107,7 +104,7 @@ function server(topology: Topology, host: HostName, port: number, checkPort: num
   return { host, address: topology.hosts[host]?.address ?? host, port, checkPort }
 }
 
-/** `address:port` as both balancers write it; '*' stands for all addresses, IPv6 gets its brackets. */
+/** Formats `address:port`, with brackets around an IPv6 address. */
 export function endpoint(address: string, port: number): string {
   return `${address.includes(':') && !address.startsWith('[') ? `[${address}]` : address}:${port}`
 }

@@ -13,11 +13,11 @@ export const takenPortPage: RulePage = {
   title: 'Another program listens on a port of the balancer',
   severity: 'error',
   acceptable: true,
-  why: 'The balancer could not load its configuration, and that is one of the last steps of a run. The finding is only a warning where the balancer binds a single address, or where the host is also a member whose port this run may move.',
+  why: 'The balancer cannot start while its port is taken, and it is configured late in a run. The finding is only a warning where the balancer binds a single address, or where the host is also a member whose port this run may move.',
   fix: 'Stop that program, or give the balancer another `port` or `bind`. Accept the finding if the port will be free in time.',
 }
 
-/** Ports that the balancer binds, each with the key of the playbook that leads to it. */
+/** Lists the ports that the balancer binds, each with the playbook key that configures it. */
 function listPorts(topology: Topology, spec: ManagedSpec) {
   const fronts = pools(topology).map(({ bind, port, product }) => ({
     port,
@@ -40,14 +40,14 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
     const running = answerTo(askBalancer(spec.kind, host), facts)
     if (running?.description === description) return []
     const otherKind = spec.kind === 'haproxy' ? 'nginx' : 'haproxy'
-    const ours = [
+    const managedPrograms = [
       ...(running ? [spec.kind] : []),
       ...(answerTo(askOther(spec, host), facts) ? [otherKind] : []),
     ]
     const isMember = pools(topology).some(({ servers }) => servers.some(server => server.host === host))
     return listPorts(topology, spec).flatMap(({ port, path, bindsAll, isSettable }): readonly Finding[] => {
       const listener = answerTo(askListener(host, port), facts)
-      if (!listener || listener.unit === spec.kind || ours.includes(listener.program)) return []
+      if (!listener || listener.unit === spec.kind || managedPrograms.includes(listener.program)) return []
       const stop =
         listener.unit === '' ? `stop ${listener.program}` : `run 'systemctl disable --now ${listener.unit}'`
       return [

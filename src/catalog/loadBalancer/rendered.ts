@@ -10,36 +10,36 @@ import { nameFiles } from './nginxNames.ts'
 import { type ManagedSpec, type Pool, pools } from './pools.ts'
 import { serviceRuns } from '../os/steps.ts'
 
-/** Everything that differs between the two balancers we configure. */
+/** A balancer's configuration file, with the paths and the command needed to install it. */
 export interface Rendered {
   readonly service: 'haproxy' | 'nginx'
   readonly text: string
   readonly description: string
   readonly config: string
   readonly candidate: string
-  /** Tests the candidate with the balancer's own reader. */
+  /** Command that tests the candidate file. */
   readonly test: readonly string[]
-  /** More files that the configuration needs. */
+  /** Additional files that the configuration needs. */
   readonly files?: readonly { readonly path: string; readonly text: string; readonly mode: string }[]
 }
 
 /**
- * The configuration as the playbook means it.
- * @param down hosts to take out; for NGINX only, which cannot do so at run time
- * @param all other pools than the playbook's, while members change one at a time
+ * Renders the configuration of the playbook's balancer.
+ * @param down hosts to mark as down, for programs that cannot drain servers at run time
+ * @param allPools replaces the playbook's pools during a rolling change
  */
 export function rendered(
   topology: Topology,
   spec: ManagedSpec,
   down: readonly HostName[] = [],
-  all: readonly Pool[] = pools(topology),
+  allPools: readonly Pool[] = pools(topology),
 ): Rendered {
   const sticky = needsStickyClients(topology)
-  const balanced = all.map(pool => ({ ...pool, isSticky: sticky && pool.product !== 'ucp' }))
+  const balanced = allPools.map(pool => ({ ...pool, isSticky: sticky && pool.product !== 'ucp' }))
   if (spec.kind === 'haproxy') {
     const { config, candidate } = haproxyPaths
     const test = ['haproxy', '-c', '-f', candidate]
-    const alive = spec.address && haproxyStatusFrontend(all)
+    const alive = spec.address && haproxyStatusFrontend(allPools)
     return {
       service: 'haproxy',
       ...haproxyConfig(topology.name, balanced, alive),
@@ -50,16 +50,16 @@ export function rendered(
   }
   const { config, candidate } = nginxPaths
   const test = ['nginx', '-t', '-c', candidate]
-  const files = all.some(pool => pool.servers.some(one => isName(one.address))) ? nameFiles : []
+  const files = allPools.some(pool => pool.servers.some(one => isName(one.address))) ? nameFiles : []
   return { service: 'nginx', ...nginxConfig(topology.name, balanced, down), config, candidate, test, files }
 }
 
-/** The file is in place, the service runs and starts at boot, and the running process has read this very configuration. */
-export function activeChecks(host: HostName, spec: ManagedSpec, made: Rendered): readonly Check[] {
-  const sha256 = createHash('sha256').update(made.text).digest('hex')
+/** Returns checks that the file is in place, the service is running and enabled, and the process has loaded this configuration. */
+export function activeChecks(host: HostName, spec: ManagedSpec, rendering: Rendered): readonly Check[] {
+  const sha256 = createHash('sha256').update(rendering.text).digest('hex')
   return [
-    { fact: 'os.file', host, args: { path: made.config }, is: { kind: 'file', sha256 } },
-    serviceRuns(host, made.service),
-    { ...askBalancer(spec.kind, host), is: { description: made.description } },
+    { fact: 'os.file', host, args: { path: rendering.config }, is: { kind: 'file', sha256 } },
+    serviceRuns(host, rendering.service),
+    { ...askBalancer(spec.kind, host), is: { description: rendering.description } },
   ]
 }

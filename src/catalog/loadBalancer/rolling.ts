@@ -15,21 +15,21 @@ export interface PoolState {
   readonly drained: readonly HostName[]
 }
 
-/** The restart of one server, as the balancers see it. */
+/** The state of a pool before and after one of its servers is restarted. */
 export interface Restart {
   readonly host: HostName
   readonly before: PoolState
   readonly after: PoolState
 }
 
-/** Ops around a restart. Balancers that do not run, or could not be asked, get none. */
+/** Balancer operations around the restart of a server. Balancers that are stopped or did not answer get none. */
 export interface BalancerOps {
   readonly takeOut: readonly Op[]
-  /** Waits until the server gets clients, and only then drains the servers that must not serve beside it. */
+  /** Waits until the server gets clients, then drains the servers that are incompatible with it. */
   readonly putBack: readonly Op[]
   /** Checks that the server gets clients. */
   readonly inService: readonly Check[]
-  /** The configurations that `putBack` activates; the next restart may replace them. */
+  /** Checks for the configurations that `putBack` activates; the next restart may replace them. */
   readonly leaves: readonly Check[]
 }
 
@@ -40,13 +40,13 @@ export function balancerOps(topology: Topology, facts: Facts, restart: Restart):
   const running = spec.hosts.filter(on => answerTo(askBalancer(spec.kind, on), facts))
   if (spec.kind === 'haproxy') return haproxyOps(topology, spec, facts, running, restart)
   const { host, before, after } = restart
-  const without = render(topology, spec, { ...before, drained: [...before.drained, host] })
-  const whole = render(topology, spec, after)
+  const drainedConfig = render(topology, spec, { ...before, drained: [...before.drained, host] })
+  const restoredConfig = render(topology, spec, after)
   return {
-    takeOut: running.flatMap(on => activate(without, on)),
-    putBack: running.flatMap(on => activate(whole, on)),
+    takeOut: running.flatMap(on => activate(drainedConfig, on)),
+    putBack: running.flatMap(on => activate(restoredConfig, on)),
     inService: [],
-    leaves: running.flatMap(on => activeChecks(on, spec, whole)),
+    leaves: running.flatMap(on => activeChecks(on, spec, restoredConfig)),
   }
 }
 
@@ -63,10 +63,10 @@ function haproxyOps(
   const { pool } = after
   const config = render(topology, spec, after)
   const isMoving = JSON.stringify(before.pool.servers) !== JSON.stringify(pool.servers)
-  // A plain restart leaves other changes of the configuration to the balancer's own step.
+  // Reload only if the restart needs it. Other configuration changes are left to the balancer's own step.
   const outdated = running.filter(on => {
-    const seen = answerTo(askHaproxy(on), facts)
-    return isMoving || (seen?.servers[pool.name]?.[host] !== 'up' && seen?.description !== config.description)
+    const state = answerTo(askHaproxy(on), facts)
+    return isMoving || (state?.servers[pool.name]?.[host] !== 'up' && state?.description !== config.description)
   })
   const setState = (state: 'ready' | 'drain', hosts: readonly HostName[]): readonly Op[] => {
     const servers = hosts.map(name => `${pool.name}/${name}`)
@@ -93,7 +93,7 @@ function externalOps(spec: ExternalSpec, facts: Facts, restart: Restart): Balanc
   const { host, before, after } = restart
   const { product } = after.pool
   const members = answerTo(askMembers(spec, product), facts) ?? {}
-  // An empty balancer is filled by its own steps, once all members work.
+  // An empty balancer is filled later by its own steps, once all members work.
   if (Object.keys(members).length === 0) return NO_OPS
   const command = (verb: 'add' | 'remove', { servers }: Pool, hosts: readonly HostName[]): readonly Op[] =>
     servers
@@ -119,6 +119,6 @@ function newlyDrained({ before, after }: Restart): readonly HostName[] {
 }
 
 function render(topology: Topology, spec: ManagedSpec, { pool, drained }: PoolState) {
-  const all = pools(topology).map(planned => (planned.name === pool.name ? pool : planned))
-  return rendered(topology, spec, drained, all)
+  const allPools = pools(topology).map(planned => (planned.name === pool.name ? pool : planned))
+  return rendered(topology, spec, drained, allPools)
 }

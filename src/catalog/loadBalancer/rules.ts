@@ -30,7 +30,7 @@ const ownPages: readonly RulePage[] = [
     code: 'RB0603',
     severity: 'warning',
     title: 'The balancer runs on a host of the cluster',
-    why: 'Losing that host then costs a member and the way to all the others. The reference layout has separate balancers.',
+    why: 'If that host fails, the cluster loses a member and clients lose access to all other members. The reference layout has separate balancers.',
     fix: 'Put the balancer on its own host.',
     acceptable: true,
     sources: ["Docker's knowledge base: Docker EE best practices"],
@@ -72,7 +72,7 @@ const ownPages: readonly RulePage[] = [
     code: 'RB0615',
     severity: 'note',
     title: 'Only one balancer host',
-    why: 'If it is lost, nothing can be reached, although all members work.',
+    why: 'If the only balancer host fails, clients reach nothing, even though all members work.',
     fix: 'Name two hosts and give them one `address`, or let DNS lead to either.',
     sources: ['https://github.com/HewlettPackard/Docker-SimpliVity'],
   },
@@ -80,7 +80,7 @@ const ownPages: readonly RulePage[] = [
     code: 'RB0616',
     severity: 'warning',
     title: 'The balancer has a name for a product that is not in the playbook',
-    why: 'It would listen on a port with no member behind it.',
+    why: 'The balancer would listen on a port with no server behind it.',
     fix: 'Delete the name, or add the product.',
   },
 ]
@@ -89,7 +89,7 @@ export const pages: readonly RulePage[] = [...ownPages, ...urlPages, ...addressP
 
 const find = finder(ownPages)
 
-/** What can be said about the balancer from the playbook alone. */
+/** Checks the balancer's settings in the playbook, without contacting hosts. */
 export function rules(topology: Topology): readonly Finding[] {
   const { loadBalancer: balancer } = topology
   return settle(topology, pages, [
@@ -155,11 +155,11 @@ function shared(balancer: LoadBalancerSpec): readonly Finding[] {
   return pairs.flatMap(([first, second]) => {
     const [a, b] = [balancer[first], balancer[second]]
     if (a === undefined || b === undefined || a.port !== b.port) return []
-    const meet =
+    const isSameAddress =
       balancer.kind === 'external'
         ? a.name.toLowerCase() === b.name.toLowerCase()
         : a.bind === b.bind || a.bind === '*' || b.bind === '*'
-    if (!meet) return []
+    if (!isSameAddress) return []
     return [
       find(
         'RB0601',
@@ -188,7 +188,7 @@ function useless({ ucp, dtr, registry }: Topology, balancer: LoadBalancerSpec): 
 
 function words(balancer: LoadBalancerSpec & { kind: 'external' }): readonly Finding[] {
   const { add, remove, list, ucp, dtr, registry } = balancer
-  const serves = [ucp, dtr, registry].filter(one => one !== undefined).length > 1
+  const servesSeveral = [ucp, dtr, registry].filter(frontend => frontend !== undefined).length > 1
   return Object.entries({ add, remove, list }).flatMap(([verb, argv]) => {
     const text = argv.join(' ')
     const path = ['loadBalancer', verb]
@@ -198,16 +198,16 @@ function words(balancer: LoadBalancerSpec & { kind: 'external' }): readonly Find
           'RB0614',
           path,
           `'${verb}' does not say which member: it has neither {host} nor {address}`,
-          'add one of the two words',
+          'add {host} or {address} to the command',
         ),
       ]
-    if (serves && !text.includes('{product}'))
+    if (servesSeveral && !text.includes('{product}'))
       return [
         find(
           'RB0614',
           path,
           `'${verb}' does not say for which product, and the balancer serves both`,
-          'add the word {product}',
+          'add {product} to the command',
         ),
       ]
     return []
@@ -238,7 +238,7 @@ function places(
       find(
         'RB0603',
         path,
-        `'${host}' is a node of the cluster too: its loss takes the way to all others with it`,
+        `'${host}' is a node of the cluster too: if it fails, clients cannot reach the other nodes either`,
         'put the balancer on a host of its own',
       ),
     ]
@@ -276,7 +276,7 @@ function useOf(topology: Topology, host: string, port: number): string | undefin
     const use = port === ucp.controllerPort ? 'UCP controller' : portsOf(ucp.version, 'manager')[port]
     if (use !== undefined) return use
   }
-  const replica = dtr?.replicas.find(one => one.host === host)
+  const replica = dtr?.replicas.find(candidate => candidate.host === host)
   if (replica !== undefined && (port === replica.httpPort || port === replica.httpsPort)) return 'DTR replica'
   return (
     portsOf(ucp?.version ?? '3', 'worker')[port] ??

@@ -1,11 +1,10 @@
 import { haproxyPaths } from './haproxyConfig.ts'
 import { RUNTIME, SAVE_STATE } from './haproxyStateFile.ts'
 
-/** Shell texts for balancers, each named by the word that follows it in argv. */
 
 /**
- * Read-only. Exit 3: no runtime socket of ours, so no HAProxy that we have configured runs. A unit that crashes over and over looks active
- * between its crashes: it is reported if systemd has restarted it three times or more, and that last within ten seconds.
+ * Prints HAProxy's version, description and servers. Exit 3: runbook's runtime socket is missing. A crashing unit looks active between
+ * crashes, so the script also prints the restart count if it is three or more and the last restart was within ten seconds.
  */
 export const haproxyState = `systemctl show -p NRestarts -p ActiveEnterTimestampMonotonic haproxy 2>/dev/null | awk -F= '
   { unit[$1] = $2 }
@@ -13,10 +12,7 @@ export const haproxyState = `systemctl show -p NRestarts -p ActiveEnterTimestamp
 [ -S ${haproxyPaths.socket} ] || exit 3
 echo "show info;show stat -1 4 -1" | socat -t5 - UNIX-CONNECT:${haproxyPaths.socket}`
 
-/**
- * Words: SERVICE, then a command. A balancer of ours of the other kind has the ports: it makes way for the command that puts the new one to
- * work, and has them back where that fails.
- */
+/** Stops SERVICE to free its ports, then runs COMMAND. Starts SERVICE again if COMMAND fails. Arguments: SERVICE COMMAND… */
 export const makeWay = `old=$1; shift
 systemctl stop "$old" || exit
 if "$@"; then exec systemctl disable "$old"; fi
@@ -25,9 +21,8 @@ echo "runbook: $old serves again" >&2
 exit 1`
 
 /**
- * Words: ready|drain|maint, then backend/server pairs. The runtime socket answers an empty line when all is well and a
- * sentence when not, and socat exits 0 either way: so the sentence decides. All go at once, and one after the other where there was a sentence.
- * The new state is saved, so that it survives a restart of the balancer.
+ * Sets the state of servers and saves it, so that it survives a restart. Arguments: ready, drain or maint, then BACKEND/SERVER…
+ * socat exits 0 even if HAProxy refuses a command, so any output counts as an error. After an error the servers are retried one by one.
  */
 export const haproxySet = `set -u
 state=$1; shift
@@ -45,8 +40,8 @@ done
 save_state ${haproxyPaths.config}`
 
 /**
- * Words: SECONDS, then backend/server pairs that are drained. Waits until none of them has a session in hand, at most so long: what is
- * still there then is cut off with the replica, and says so. Column 5 of `show stat` is the number of sessions now.
+ * Waits until the drained servers have no open sessions (column 5 of `show stat`). On timeout it only warns. Arguments: SECONDS
+ * BACKEND/SERVER…
  */
 export const haproxyIdle = `set -u
 left=$1; shift
@@ -63,9 +58,8 @@ while :; do
 done`
 
 /**
- * Words: haproxy|nginx SECONDS, then ADDRESS:PORT of servers that clients are no longer led to. A reload leaves connections with the process that has
- * them. Waits until none leads to these servers; after SECONDS the old processes end, and clients try again. Where nobody says which process is
- * the new one, none is ended.
+ * Waits until no connection leads to the former servers. After SECONDS, kills the balancer's old processes, which a reload leaves running.
+ * Kills nothing if the new process cannot be identified. Arguments: SERVICE SECONDS ADDRESS:PORT…
  */
 export const endOld = `set -u
 service=$1 left=$2; shift 2
@@ -96,7 +90,7 @@ while n=$(busy "$@"); [ "$n" -gt 0 ]; do
   sleep 1; left=$((left - 1))
 done`
 
-/** Read-only. Words: ADDRESS:PORT of registries. Whether this host gets an answer from each over TLS; names those from which it does not. */
+/** Fails unless every registry answers this host over TLS. Arguments: ADDRESS:PORT… */
 export const reaches = `set -u
 bad=0
 for at in "$@"; do

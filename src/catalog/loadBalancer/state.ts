@@ -1,35 +1,34 @@
 import type { Estate, MutableJson } from '../../twin/estate.ts'
 
-/** What the twin keeps of a balancer, at `estate.hosts[h].state.loadBalancer`. Package and unit are the operating system's. */
+/** Simulated state of a balancer, stored in `estate.hosts[h].state.loadBalancer`. */
 export interface TwinBalancer {
   kind: 'haproxy' | 'nginx'
-  /** The configuration that the running process has read. */
+  /** The configuration that the running process has loaded. */
   config: string
-  /** `pool/server` → drain or maint; absent: ready. */
+  /** Admin state (drain or maint) by `pool/server`. Servers without an entry are ready. */
   admin: { [server: string]: string }
-  /** Virtual time of the last load: checks need a while from then. */
+  /** Simulated time of the last reload. */
   loadedMs: number
 }
 
-/** The balancer of a host; undefined when none was ever configured. */
 export function peekBalancer(estate: Estate, host: string): TwinBalancer | undefined {
   return estate.hosts[host]?.state['loadBalancer'] as unknown as TwinBalancer | undefined
 }
 
 export function keepBalancer(estate: Estate, host: string, balancer: TwinBalancer): void {
-  const found = estate.hosts[host]
-  if (found) found.state['loadBalancer'] = balancer as unknown as MutableJson
+  const simulatedHost = estate.hosts[host]
+  if (simulatedHost) simulatedHost.state['loadBalancer'] = balancer as unknown as MutableJson
 }
 
-/** True while a drill keeps the balancer on this host from reaching its members. */
+/** True while a failure drill blocks this balancer from reaching its servers. */
 export function checksAreBroken(estate: Estate, host: string): boolean {
   const faults = (estate.hosts[host]?.state['drill'] ?? {}) as { readonly [id: string]: MutableJson }
   return Object.values(faults).some(
-    one =>
-      typeof one === 'object' &&
-      one !== null &&
-      !Array.isArray(one) &&
-      one['kind'] === 'break-health-check' &&
-      one['state'] === 'on',
+    fault =>
+      typeof fault === 'object' &&
+      fault !== null &&
+      !Array.isArray(fault) &&
+      fault['kind'] === 'break-health-check' &&
+      fault['state'] === 'on',
   )
 }

@@ -7,13 +7,13 @@ import { status as addressStatus } from './address/status.ts'
 import { askBalancer, askHaproxy, askMembers } from './facts.ts'
 import { isMain, pools } from './pools.ts'
 
-/** One line a pool and balancer. */
+/** Returns one status row per pool and balancer. */
 export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
   const spec = topology.loadBalancer
   if (!spec) return []
-  const all = pools(topology)
+  const allPools = pools(topology)
   if (spec.kind === 'external') {
-    return all.filter(isMain).map(pool => {
+    return allPools.filter(isMain).map(pool => {
       const row = { item: `load balancer: ${pool.product}`, host: spec.host }
       const seen = answerTo(askMembers(spec, pool.product), facts)
       if (!seen) return { ...row, state: 'unknown', detail: 'its list command could not be asked' }
@@ -31,17 +31,17 @@ export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
     if (seen === null) return [{ ...row, state: 'absent', detail: 'not configured by us, or not running' }]
     if (spec.kind === 'nginx') return [{ ...row, state: 'ok', detail: seen.description }]
     const servers = answerTo(askHaproxy(host), facts)?.servers
-    return all.map(pool => {
-      const states = pool.servers.map(one => ({
-        name: one.host,
-        state: servers?.[pool.name]?.[one.host] ?? 'missing',
+    return allPools.map(pool => {
+      const states = pool.servers.map(server => ({
+        name: server.host,
+        state: servers?.[pool.name]?.[server.host] ?? 'missing',
       }))
-      const bad = states.filter(({ state }) => state !== 'up')
+      const notUp = states.filter(({ state }) => state !== 'up')
       const item = `load balancer: ${pool.name}`
-      const up = `${states.length - bad.length} of ${states.length} up`
-      if (bad.length === 0) return { item, host, state: 'ok', detail: up }
-      const others = bad.map(({ name, state }) => `${name} ${state}`).join(', ')
-      return { item, host, state: 'degraded', detail: `${up}; ${others}` }
+      const up = `${states.length - notUp.length} of ${states.length} up`
+      if (notUp.length === 0) return { item, host, state: 'ok', detail: up }
+      const details = notUp.map(({ name, state }) => `${name} ${state}`).join(', ')
+      return { item, host, state: 'degraded', detail: `${up}; ${details}` }
     })
   })
   return [...address, ...rows]

@@ -5,18 +5,19 @@ import { haproxyPaths } from './haproxyConfig.ts'
 import { haproxySet } from './scripts.ts'
 import { askHaproxy } from './facts.ts'
 
-/** A quarter of a second apart: eight looks in a row that find a server well are two seconds. */
+/** Number of consecutive healthy polls after which a restarted server gets clients again: two seconds. */
 const WELL_LOOKS = 8
 
-/** What the steering unit is called on a balancer: one at a time. */
+/** Name of the transient systemd unit that runs the steering script. */
 const UNIT = 'runbook-steer'
 
 /**
- * Words: SECONDS FIRST, then backend/server pairs. Steers new connections while members of a pool are renewed one by one by somebody else,
- * in an order nobody tells beforehand: to FIRST alone, until another one has been seen to fail its checks and to be well again for two
- * seconds; from then on to those that have, since none is renewed twice. While nobody is fit, to whoever is well. A drained server keeps
- * the connections it has and is checked like any other. Ends when all have been renewed, after SECONDS, or when it is stopped, and puts
- * every server back then.
+ * Steers new connections away from servers that an outside tool restarts one by one, in an unknown order. Arguments: SECONDS FIRST
+ * BACKEND/SERVER…
+ * - At the start, only FIRST gets new connections.
+ * - Once servers have failed their checks and recovered, only those servers do, since no server is restarted twice.
+ * - If no such server is available, every healthy server does.
+ * The script re-enables all servers and ends when all have restarted, after SECONDS, or when it is stopped.
  */
 export const haproxyWatch = `set -u
 seconds=$1 first=$2; shift 2
@@ -74,30 +75,29 @@ while [ "$(date +%s)" -lt "$end" ]; do
 done
 back "$@"`
 
-/** Standard input: the script above. Words: as it takes them. It goes on by itself as a unit of systemd; an earlier one ends first. */
+/** Runs the script on standard input as a background systemd unit, replacing an earlier one. Arguments are passed on to that script. */
 export const haproxySteer = `set -u
 [ -S ${haproxyPaths.socket} ] || { echo 'no HAProxy of ours runs here' >&2; exit 1; }
 systemctl stop ${UNIT}.service 2>/dev/null; systemctl reset-failed ${UNIT}.service 2>/dev/null
 cat > /run/${UNIT}.sh || exit
 systemd-run --quiet --unit=${UNIT} sh /run/${UNIT}.sh "$@"`
 
-/** Words: backend/server pairs. Ends the unit, however it stands, and has every server ready. */
+/** Stops the steering unit and re-enables the servers. Arguments: BACKEND/SERVER… */
 export const haproxySteerEnd = `systemctl stop ${UNIT}.service 2>/dev/null; systemctl reset-failed ${UNIT}.service 2>/dev/null
 rm -f /run/${UNIT}.sh
 set -- ready "$@"
 ${haproxySet}`
 
-/** Ops that begin the steering, and those that end it when all is done. Both empty where no HAProxy of ours has two servers to choose from. */
+/** Operations that start and stop traffic steering. Both are empty if no balancer can steer between two servers. */
 export interface Steering {
   readonly begin: readonly Op[]
   readonly end: readonly Op[]
 }
 
 /**
- * Steers DTR's clients away from replicas while a run of the vendor's bootstrapper renews them one by one. Only servers that facts saw
- * up take part: what a person has taken out stays out.
- * @param first who serves until another one is renewed: best the one that is thought to come last
- * @param withinSeconds the steering ends after that time by itself, whatever has become of the controller
+ * Steers clients away from DTR replicas while DTR's installer restarts them one by one. Servers that are not up are left alone.
+ * @param first the replica that serves until another one has restarted; ideally the last to restart
+ * @param withinSeconds timeout after which steering ends even if runbook has died
  */
 export function steer(topology: Topology, facts: Facts, first: HostName, withinSeconds: number): Steering {
   const spec = topology.loadBalancer
@@ -125,11 +125,11 @@ export function steer(topology: Topology, facts: Facts, first: HostName, withinS
   }
 }
 
-/** `pool/host` of DTR's pools, that with the health checks first, as the running HAProxy has them up. */
+/** Returns `pool/host` for DTR's servers that are up. The HTTPS pool is first, since the steering script watches the first pool. */
 function upServers(facts: Facts, on: HostName): readonly string[] {
-  const seen = answerTo(askHaproxy(on), facts)?.servers
+  const serverStates = answerTo(askHaproxy(on), facts)?.servers
   return ['dtr_https', 'dtr_http'].flatMap(pool =>
-    Object.entries(seen?.[pool] ?? {})
+    Object.entries(serverStates?.[pool] ?? {})
       .filter(([, state]) => state === 'up')
       .map(([host]) => `${pool}/${host}`)
       .sort(),

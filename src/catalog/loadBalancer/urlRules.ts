@@ -26,7 +26,7 @@ export const urlPages: readonly RulePage[] = [
     code: 'RB0606',
     severity: 'error',
     title: 'The external URL and the replica have different ports',
-    why: "The URL leads directly to the replica, so it must have the replica's port. Otherwise the installation never ends.",
+    why: "The URL leads directly to the replica, so it must use the replica's port. Otherwise the installation never ends.",
     fix: "Make the port in `dtr.externalUrl` and the replica's `httpsPort` match.",
     acceptable: true,
     sources: [
@@ -47,12 +47,12 @@ export const urlPages: readonly RulePage[] = [
 
 const find = finder(urlPages)
 
-/** Whether the URL that clients use leads where something listens. */
+/** Checks that DTR's external URL matches the name and port of the balancer, or of the replica if there is no balancer. */
 export function urlRules({ dtr, loadBalancer, hosts }: Topology): readonly Finding[] {
   if (dtr === undefined) return []
   const path = ['dtr', 'externalUrl']
-  const [, name = '', written] = /^https:\/\/([^:/]+)(?::(\d+))?$/.exec(dtr.externalUrl) ?? []
-  const port = Number(written ?? 443)
+  const [, name = '', portText] = /^https:\/\/([^:/]+)(?::(\d+))?$/.exec(dtr.externalUrl) ?? []
+  const port = Number(portText ?? 443)
   const findings: Finding[] = []
   if (parseIpv4(name) !== undefined)
     findings.push(
@@ -81,16 +81,16 @@ export function urlRules({ dtr, loadBalancer, hosts }: Topology): readonly Findi
     }
     return findings
   }
-  const meant =
+  const targetReplica =
     dtr.replicas.find(({ host }) => host === name || hosts[host]?.address === name) ??
     (dtr.replicas.length === 1 ? dtr.replicas[0] : undefined)
-  if (meant !== undefined && meant.httpsPort !== port) {
+  if (targetReplica !== undefined && targetReplica.httpsPort !== port) {
     findings.push(
       find(
         'RB0606',
         path,
-        `the external URL leads to port ${port}, the replica on '${meant.host}' listens on ${meant.httpsPort}`,
-        `write https://${name}:${meant.httpsPort}`,
+        `the external URL leads to port ${port}, the replica on '${targetReplica.host}' listens on ${targetReplica.httpsPort}`,
+        `write https://${name}:${targetReplica.httpsPort}`,
       ),
     )
   }

@@ -1,6 +1,6 @@
 /**
- * `apt` is apt-get that waits two minutes for whoever else is at it. Its own option, `DPkg::Lock::Timeout`, waits for dpkg's lock alone, not for
- * those of the lists and of the archives, which a fresh machine's timers hold. Releases that do not know the option ignore it.
+ * Shell function `apt`, which runs apt-get and retries for two minutes while another process holds a lock. `DPkg::Lock::Timeout` alone covers
+ * only dpkg's lock, not the list and archive locks that a fresh machine's timers hold. Older releases ignore that option.
  */
 export const APT = `apt() {
   tries=0
@@ -14,6 +14,6 @@ export const APT = `apt() {
   done
 } 3>&1`
 
-/** Words: those of apt-get. */
+/** Runs apt-get with the given arguments, retrying while it is locked. */
 export const aptScript = `${APT}
 apt "$@"`

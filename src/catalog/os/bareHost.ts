@@ -1,39 +1,39 @@
 import type { Topology } from '../../playbook/topology.ts'
 import type { Estate, EstateHost } from '../../twin/estate.ts'
 
-/** What the twin's operating system keeps of a host, at `state.os`. */
+/** Operating system state of a simulated host, stored in `state.os`. */
 export interface OsState {
   hostname: string
-  /** Where other hosts reach it. */
+  /** Address at which other hosts reach this host. */
   address: string
   distribution: string
   release: string
   cpus: number
   memoryMb: number
   freeDiskMb: number
-  /** How far its clock is off. */
+  /** Offset of the host's clock from the simulation's. */
   skewMs: number
   curl: boolean
   root: boolean
   /** Installed packages and their versions. */
   packages: { [name: string]: string }
-  /** systemd units that exist. `written`: by a file that somebody put there, and for as long as that is there. */
+  /** systemd units by name. `written` marks a unit that comes from a written unit file rather than a package. */
   services: { [name: string]: { active: boolean; enabled: boolean; fixed?: string; written?: true } }
-  /** What its package source offers: version, and the unit that the package brings. */
+  /** Packages available for installation, with their version and systemd unit. */
   archive: { [name: string]: { version: string; unit?: string } }
-  /** Packages that no source has. Any other that is not in `archive` is taken to be there, with a unit of its name. */
+  /** Packages that cannot be installed. Any other package outside `archive` is assumed to be available, with a unit of the same name. */
   lacks?: string[]
 }
 
-/** Differences from an ordinary host, which has 4 processors, 16 GB, 100 GB free, curl, root and no engine. */
+/** Overrides for the default simulated host: 4 CPUs, 16 GB of memory, 100 GB free, curl, root access and no Docker Engine. */
 export type BareHostOptions = Partial<OsState> & {
-  /** An engine of this version is there already and runs. */
+  /** Version of a Docker Engine that is already installed and running. */
   readonly engine?: string
 }
 
-/** A host of the twin as a fresh machine: nothing on it but the operating system. */
+/** Creates a simulated host with only an operating system. */
 export function bareHost(hostname: string, address: string, options: BareHostOptions = {}): EstateHost {
-  const { engine, ...given } = options
+  const { engine, ...overrides } = options
   const os: OsState = {
     hostname,
     address,
@@ -48,7 +48,6 @@ export function bareHost(hostname: string, address: string, options: BareHostOpt
     packages: engine === undefined ? {} : { 'docker-ee': engine },
     services: {
       'unattended-upgrades': { active: true, enabled: true },
-      // By which we come in.
       ssh: { active: true, enabled: true },
       ...(engine !== undefined && { docker: { active: true, enabled: true } }),
     },
@@ -66,7 +65,7 @@ export function bareHost(hostname: string, address: string, options: BareHostOpt
       curl: { version: '7.58.0-2ubuntu3.24' },
       chrony: { version: '3.2-4ubuntu4.5', unit: 'chrony' },
     },
-    ...given,
+    ...overrides,
   }
   return {
     up: true,
@@ -77,8 +76,8 @@ export function bareHost(hostname: string, address: string, options: BareHostOpt
 }
 
 /**
- * The twin's hosts of a playbook, all bare. Where the playbook does not install the engine, it is there already.
- * `options` say by host what is different; '*' is for all.
+ * Creates fresh simulated hosts for a playbook. Docker Engine is preinstalled if the playbook does not install it.
+ * @param options overrides by host name; '*' applies to all hosts
  */
 export function bareEstate(
   topology: Topology,
@@ -97,7 +96,7 @@ function fullVersion(version: string): string {
   return [...parts, '0', '0'].slice(0, Math.max(3, parts.length)).join('.')
 }
 
-/** The operating system of a host of the twin. It may be changed in place. */
+/** Returns the mutable operating system state of a simulated host. */
 export function osOf(estate: Estate, host: string): OsState {
   const os = estate.hosts[host]?.state['os']
   if (os === undefined) throw new Error(`${host} has no state.os; make it with bareHost`)

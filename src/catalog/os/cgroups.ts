@@ -6,7 +6,7 @@ import { atLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askEngine } from '../docker/preflight.ts'
 
-/** Only the unified hierarchy has this file at its root [man 7 cgroups]. */
+/** Only cgroup v2 has the file cgroup.controllers at its root [man 7 cgroups]. */
 const PROBE = 'if [ -e /sys/fs/cgroup/cgroup.controllers ]; then echo v2; else echo v1; fi'
 
 export const cgroups: Fact<{ readonly onlyV2: boolean }> = {
@@ -33,7 +33,7 @@ export const cgroupPage: RulePage = {
 const find = finder([cgroupPage])
 
 function hostsWithOldEngine({ docker }: Topology): readonly HostName[] {
-  // A version in part, such as '20', may mean 20.10.
+  // A partial version such as '20' may mean 20.10, which supports cgroup v2.
   return atLeast(docker.version, '20') ? [] : docker.hosts
 }
 
@@ -41,7 +41,7 @@ export function askCgroups(topology: Topology): readonly FactRef[] {
   return hostsWithOldEngine(topology).map(host => ask(cgroups, host))
 }
 
-/** Hosts on which the playbook's engine cannot work. An engine that runs is left alone, so that a cluster can still be repaired. */
+/** Reports hosts with only cgroup v2 and too old an engine. Hosts whose engine is running are skipped, so that a cluster can still be repaired. */
 export function cgroupFindings(topology: Topology, facts: Facts): readonly Finding[] {
   return hostsWithOldEngine(topology)
     .filter(host => answerTo(ask(cgroups, host), facts)?.onlyV2 === true)

@@ -2,7 +2,7 @@ import { ask, type Fact } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { fieldsOf, member, shown, textArg } from './text.ts'
 
-/** Asked of every host each time, so it starts no program. */
+/** Uses only shell built-ins, since this probe runs on every host in every run. */
 const MACHINE = `read -r name </proc/sys/kernel/hostname; echo "hostname=$name"
 cpus=0
 while read -r name kb; do case $name in cpu[0-9]*) cpus=$((cpus + 1)) ;; esac; done </proc/stat
@@ -13,7 +13,7 @@ if command -v curl >/dev/null; then echo curl=yes; else echo curl=no; fi
 ( . /etc/os-release; echo "distribution=$ID"; echo "release=$VERSION_ID" ) 2>/dev/null
 echo end=1`
 
-/** What the machine is. Holds nothing that changes by itself (see `os.clock` and `os.disk` for that). */
+/** Stable properties of a machine. Values that change on their own are in `os.clock` and `os.disk`. */
 export const machine: Fact<{
   readonly hostname: string
   readonly distribution: string
@@ -21,7 +21,7 @@ export const machine: Fact<{
   readonly cpus: number
   readonly memoryMb: number
   readonly curl: boolean
-  /** Commands run as root there. */
+  /** True if runbook's commands run as root on the host. */
   readonly root: boolean
 }> = {
   name: 'os.machine',
@@ -31,24 +31,24 @@ export const machine: Fact<{
   picks: { hostname: "sed -n 's/^hostname=//p'" },
   probe: () => ({ argv: ['sh', '-c', MACHINE, 'runbook-os-machine'] }),
   parse(exit) {
-    const seen = fieldsOf(exit.stdout)
-    const cpus = Number(seen.get('cpus'))
-    const memoryKb = Number(seen.get('memoryKb'))
-    const hostname = seen.get('hostname')
-    if (seen.get('end') !== '1' || !hostname || !(cpus > 0) || !(memoryKb > 0)) return undefined
+    const fields = fieldsOf(exit.stdout)
+    const cpus = Number(fields.get('cpus'))
+    const memoryKb = Number(fields.get('memoryKb'))
+    const hostname = fields.get('hostname')
+    if (fields.get('end') !== '1' || !hostname || !(cpus > 0) || !(memoryKb > 0)) return undefined
     return {
       hostname,
-      distribution: seen.get('distribution') ?? '',
-      release: seen.get('release') ?? '',
+      distribution: fields.get('distribution') ?? '',
+      release: fields.get('release') ?? '',
       cpus,
       memoryMb: Math.floor(memoryKb / 1024),
-      curl: seen.get('curl') !== 'no',
-      root: seen.get('uid') === '0',
+      curl: fields.get('curl') !== 'no',
+      root: fields.get('uid') === '0',
     }
   },
 }
 
-/** The host's clock, and the controller's when it was asked and answered. */
+/** The host's time, and the controller's time when the query was sent and answered. */
 export const clock: Fact<{
   readonly epochSeconds: number
   readonly askedMs?: number
@@ -62,8 +62,8 @@ export const clock: Fact<{
   quick: true,
   probe: () => ({ argv: ['date', '+%s'] }),
   parse(exit) {
-    const seen = /^(\d{9,})\s*$/.exec(exit.stdout)
-    return exit.code === 0 && seen ? { epochSeconds: Number(seen[1]), ...exit.asking } : undefined
+    const match = /^(\d{9,})\s*$/.exec(exit.stdout)
+    return exit.code === 0 && match ? { epochSeconds: Number(match[1]), ...exit.asking } : undefined
   },
 }
 
@@ -76,8 +76,8 @@ export const disk: Fact<{ readonly freeMb: number }> = {
   probe: args => ({ argv: ['df', '-Pk', textArg(args, 'path')] }),
   parse(exit) {
     const last = exit.stdout.trimEnd().split('\n').at(-1) ?? ''
-    const seen = /\s\d+\s+\d+\s+(\d+)\s+\d+%\s+\//.exec(last)
-    return exit.code === 0 && seen ? { freeMb: Math.floor(Number(seen[1]) / 1024) } : undefined
+    const match = /\s\d+\s+\d+\s+(\d+)\s+\d+%\s+\//.exec(last)
+    return exit.code === 0 && match ? { freeMb: Math.floor(Number(match[1]) / 1024) } : undefined
   },
 }
 
@@ -86,7 +86,7 @@ const FILE = 'LC_ALL=C stat -c "%F|%a" "$1" && if [ -f "$1" ]; then sha256sum < 
 export const file: Fact<{
   readonly kind: 'file' | 'directory' | 'other'
   readonly mode: string
-  /** '' unless it is a file. */
+  /** Empty unless the path is a regular file. */
   readonly sha256: string
 }> = {
   name: 'os.file',
@@ -96,11 +96,11 @@ export const file: Fact<{
   probe: args => ({ argv: ['sh', '-c', FILE, 'runbook-os-file', textArg(args, 'path')] }),
   parse(exit) {
     if (exit.code !== 0) return /No such file or directory/.test(exit.stderr) ? null : undefined
-    const seen = /^([^|\n]+)\|([0-7]{1,4})\n(?:([0-9a-f]{64})\b)?/.exec(exit.stdout)
-    if (!seen?.[1] || !seen[2]) return undefined
-    const kind = seen[1].includes('regular') ? 'file' : seen[1] === 'directory' ? 'directory' : 'other'
-    if (kind === 'file' && !seen[3]) return undefined
-    return { kind, mode: seen[2].padStart(4, '0'), sha256: seen[3] ?? '' }
+    const match = /^([^|\n]+)\|([0-7]{1,4})\n(?:([0-9a-f]{64})\b)?/.exec(exit.stdout)
+    if (!match?.[1] || !match[2]) return undefined
+    const kind = match[1].includes('regular') ? 'file' : match[1] === 'directory' ? 'directory' : 'other'
+    if (kind === 'file' && !match[3]) return undefined
+    return { kind, mode: match[2].padStart(4, '0'), sha256: match[3] ?? '' }
   },
 }
 
@@ -108,7 +108,7 @@ const TEXT = `if [ -f "$1" ]; then wc -c < "$1" && head -c 65536 < "$1"
 elif [ -e "$1" ] || [ -L "$1" ]; then exit 4
 else echo 'No such file or directory' >&2; exit 3; fi`
 
-/** For showing what will differ. It steers nothing: `os.file` tells whether a file is as it should be. */
+/** A file's text, used only to show diffs. `os.file` decides whether the file needs changing. */
 export const fileText: Fact<{ readonly text: string }> = {
   name: 'os.filetext',
   about:
@@ -118,17 +118,17 @@ export const fileText: Fact<{ readonly text: string }> = {
   probe: args => ({ argv: ['sh', '-c', TEXT, 'runbook-os-filetext', textArg(args, 'path')] }),
   parse(exit) {
     if (exit.code === 3 && exit.stderr.includes('No such file or directory')) return null
-    const seen = /^\s*(\d+)\n([^]*)$/.exec(exit.stdout)
-    const text = seen?.[2]
+    const match = /^\s*(\d+)\n([^]*)$/.exec(exit.stdout)
+    const text = match?.[2]
     if (exit.code !== 0 || text === undefined || text.includes('\0')) return undefined
-    return Buffer.byteLength(text) === Number(seen?.[1]) ? { text } : undefined
+    return Buffer.byteLength(text) === Number(match?.[1]) ? { text } : undefined
   },
 }
 
-/** States of units without a section that tells when they start: others do, and `enable` leaves them as they are [man systemctl]. */
+/** Unit file states that `systemctl enable` cannot change [man systemctl]. */
 const FIXED = ['static', 'indirect', 'generated', 'transient']
 
-/** A systemd unit. 'activating' is not active. */
+/** The state of a systemd unit. A unit that is still 'activating' does not count as active. */
 export const service: Fact<{ readonly active: boolean; readonly enabled: boolean; readonly fixed?: string }> =
   {
     name: 'os.service',
@@ -140,14 +140,14 @@ export const service: Fact<{ readonly active: boolean; readonly enabled: boolean
       argv: ['systemctl', 'show', '--property=LoadState,ActiveState,UnitFileState', textArg(args, 'name')],
     }),
     parse(exit) {
-      const seen = fieldsOf(exit.stdout)
-      const load = seen.get('LoadState')
-      const isWhole = seen.has('ActiveState') && seen.has('UnitFileState') && exit.stdout.endsWith('\n')
-      if (exit.code !== 0 || load === undefined || !isWhole) return undefined
+      const fields = fieldsOf(exit.stdout)
+      const load = fields.get('LoadState')
+      const isComplete = fields.has('ActiveState') && fields.has('UnitFileState') && exit.stdout.endsWith('\n')
+      if (exit.code !== 0 || load === undefined || !isComplete) return undefined
       if (load === 'not-found') return null
-      const state = seen.get('UnitFileState') ?? ''
+      const state = fields.get('UnitFileState') ?? ''
       return {
-        active: seen.get('ActiveState') === 'active',
+        active: fields.get('ActiveState') === 'active',
         enabled: state === 'enabled',
         ...(FIXED.includes(state) && { fixed: state }),
       }
@@ -164,14 +164,14 @@ export const pkg: Fact<{ readonly version: string }> = {
   probe: args => ({ argv: ['sh', '-c', PACKAGE, 'runbook-os-package', textArg(args, 'name')] }),
   parse(exit) {
     if (/no packages found matching|is not installed/.test(exit.stderr + exit.stdout)) return null
-    // What is wanted, what is, and whether a reinstallation is needed (dpkg-query(1), db:Status-Abbrev).
-    const seen = /^([uihrp][ncHUFWti])[ R]?\|(.*)$/m.exec(exit.stdout)
-    if (exit.code !== 0 || !seen) return undefined
-    return seen[1]?.endsWith('i') && seen[2] ? { version: seen[2] } : null
+    // The three letters are the desired action, the current status and the error flag (db:Status-Abbrev in dpkg-query(1)).
+    const match = /^([uihrp][ncHUFWti])[ R]?\|(.*)$/m.exec(exit.stdout)
+    if (exit.code !== 0 || !match) return undefined
+    return match[1]?.endsWith('i') && match[2] ? { version: match[2] } : null
   },
 }
 
-/** Read from the kernel's tables, so no tool is needed. */
+/** Reads /proc/net/tcp, so the host needs neither ss nor netstat. */
 export const listening: Fact<{ readonly listening: boolean }> = {
   name: 'os.listening',
   about: 'Whether something listens on the TCP port args {port}: {listening}.',
@@ -187,7 +187,6 @@ export const listening: Fact<{ readonly listening: boolean }> = {
   },
 }
 
-/** All questions this folder can put. */
 export const facts: readonly Fact[] = [machine, clock, disk, file, fileText, service, pkg, listening]
 
 export function askMachine(host: HostName) {

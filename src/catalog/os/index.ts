@@ -5,7 +5,7 @@ import { listener, listenerModel } from './listener.ts'
 import { asks, findings, pages } from './preflight.ts'
 import { model } from './model.ts'
 
-/** What every product needs of a host: machine, files, units, packages. It has no steps of its own. */
+/** Operating system facts that all products use: machine, files, services and packages. Plans no steps. */
 export const os: Product = {
   name: 'os',
   wanted: () => true,

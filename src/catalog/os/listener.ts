@@ -4,16 +4,16 @@ import type { Estate, Model } from '../../twin/estate.ts'
 import { exit } from './model.ts'
 import { fieldsOf, member, shown, textArg } from './text.ts'
 
-/** The process that listens on a port. Its arguments are left out, since they may hold somebody's password. */
+/** The process that listens on a port. Its arguments are left out, since they may contain passwords. */
 export type Listener = {
   readonly program: string
-  /** The systemd service that it runs in; '' for a process in a container or in a login session. */
+  /** The process's systemd service; '' for a process in a container or a login session. */
   readonly unit: string
 }
 
 /**
- * Read-only. Arguments: PORT. Exit 3: the port is free. Reads /proc, since hosts may have neither ss nor lsof. Of several processes that
- * share the socket the last one is named, so systemd itself only where it has not started the socket's service yet.
+ * Prints the process that listens on PORT. Exit 3: the port is free. Reads /proc, since hosts may have neither ss nor lsof. If processes share
+ * the socket, the highest PID wins, so systemd is named only if it has not started the socket's service yet.
  */
 export const listenerScript = `[ -r /proc/net/tcp ] || exit 1
 socket=$(cat /proc/net/tcp /proc/net/tcp6 2>/dev/null |
@@ -35,8 +35,8 @@ export const listener: Fact<Listener> = {
   probe: args => ({ argv: ['sh', '-c', listenerScript, 'runbook-os-listener', textArg(args, 'port')] }),
   parse({ code, stdout }) {
     if (code === 3) return null
-    const seen = fieldsOf(stdout)
-    const [program, unit] = [seen.get('program'), seen.get('unit')]
+    const fields = fieldsOf(stdout)
+    const [program, unit] = [fields.get('program'), fields.get('unit')]
     return code === 0 && program !== undefined && unit !== undefined ? { program, unit } : undefined
   },
 }
@@ -45,20 +45,19 @@ export function askListener(host: HostName, port: number): Question<Listener> {
   return ask(listener, host, { port })
 }
 
-/** 'nginx (nginx.service)' */
 export function describeListener({ program, unit }: Listener): string {
   return unit === '' ? program : `${program} (${unit}.service)`
 }
 
 type Listeners = { readonly [port: string]: Listener }
 
-/** Gives a simulated host a listener that no product knows of. */
-export function occupyPort(estate: Estate, host: HostName, port: number, by: Listener): void {
+/** Makes an unrelated program listen on a port of a simulated host. */
+export function occupyPort(estate: Estate, host: HostName, port: number, occupant: Listener): void {
   const state = estate.hosts[host]?.state
-  if (state) state['listeners'] = { ...(state['listeners'] as Listeners | undefined), [port]: by }
+  if (state) state['listeners'] = { ...(state['listeners'] as Listeners | undefined), [port]: occupant }
 }
 
-/** Simulated hosts tell only of the listeners of `occupyPort`. */
+/** Simulates the port query. Only listeners added by `occupyPort` are reported. */
 export const listenerModel: Model = ({ argv }, host, estate) => {
   if (argv[3] !== 'runbook-os-listener') return undefined
   const found = (estate.hosts[host]?.state['listeners'] as Listeners | undefined)?.[argv[4] ?? '']

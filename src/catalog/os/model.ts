@@ -4,41 +4,41 @@ import type { Estate, Model } from '../../twin/estate.ts'
 import { engineStops } from '../docker/estate.ts'
 import { osOf, type OsState } from './bareHost.ts'
 
-/** An exit of the twin. */
+/** Builds the result of a simulated command. */
 export function exit(code: number, stdout = '', stderr = ''): Exit {
   return { code, stdout, stderr }
 }
 
-/** 2024-01-01: when estates begin. */
+/** Simulated clocks start on 2024-01-01. */
 const BEGAN_MS = 1_704_067_200_000
 
-/** How the twin's operating system answers: what `facts.ts` asks, packages, units, folders. */
+/** Simulates operating system commands: fact probes, package managers, systemctl and directory creation. */
 export const model: Model = (line, host, estate) => {
-  const [program, ...words] = line.argv
+  const [program, ...args] = line.argv
   const os = osOf(estate, host)
-  const named = program === 'sh' && words[0] === '-c' ? (words[2] ?? '') : ''
-  if (named === 'runbook-os-machine') return exit(0, machineText(os))
-  if (named === 'runbook-os-cgroups') return exit(0, 'v1\n')
-  if (named === 'runbook-os-file') return fileText(estate, host, words[3] ?? '')
-  if (named === 'runbook-os-audit') {
-    const own = estate.hosts[host]
-    if (own) (own.custody ??= { leases: [], audit: [], kept: {} }).audit.push(words[3] ?? '')
+  const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
+  if (scriptName === 'runbook-os-machine') return exit(0, machineText(os))
+  if (scriptName === 'runbook-os-cgroups') return exit(0, 'v1\n')
+  if (scriptName === 'runbook-os-file') return fileText(estate, host, args[3] ?? '')
+  if (scriptName === 'runbook-os-audit') {
+    const simulatedHost = estate.hosts[host]
+    if (simulatedHost) (simulatedHost.custody ??= { leases: [], audit: [], kept: {} }).audit.push(args[3] ?? '')
     return exit(0)
   }
-  if (named === 'runbook-os-filetext') {
-    const content = estate.hosts[host]?.files[words[3] ?? '']?.content
+  if (scriptName === 'runbook-os-filetext') {
+    const content = estate.hosts[host]?.files[args[3] ?? '']?.content
     return content === undefined
       ? exit(3, '', 'No such file or directory\n')
       : exit(0, `${Buffer.byteLength(content)}\n${content}`)
   }
-  if (named === 'runbook-os-package') {
-    const name = words[3] ?? ''
+  if (scriptName === 'runbook-os-package') {
+    const name = args[3] ?? ''
     const version = os.packages[name]
     return version === undefined
       ? exit(1, '', `dpkg-query: no packages found matching ${name}\n`)
       : exit(0, `ii |${version}\n`)
   }
-  if (program === 'date' && words[0] === '+%s')
+  if (program === 'date' && args[0] === '+%s')
     return exit(0, `${Math.floor((BEGAN_MS + estate.clockMs + os.skewMs) / 1000)}\n`)
   if (program === 'df') {
     const total = 209_715_200
@@ -48,21 +48,21 @@ export const model: Model = (line, host, estate) => {
       `Filesystem     1024-blocks      Used Available Capacity Mounted on\n/dev/sda1        ${total} ${total - free} ${free}      40% /\n`,
     )
   }
-  const stops = (unit: string): void => {
+  const onStop = (unit: string): void => {
     if (unit === 'docker' && os.services[unit]?.active === true) engineStops(estate, host)
   }
-  if (program === 'systemctl') return systemctl(estate, host, words, stops)
-  if (program === 'yum') return packages(os, program, words, stops)
-  if (program === 'sh' && words[2] === 'runbook-apt') return packages(os, 'apt-get', words.slice(3), stops)
-  if (program === 'rpm' && words[0] === '--import') {
-    const path = words[1] ?? ''
-    const isThere = estate.hosts[host]?.files[path] !== undefined
-    return isThere ? exit(0) : exit(1, '', `error: ${path}: import read failed(2).\n`)
+  if (program === 'systemctl') return systemctl(estate, host, args, onStop)
+  if (program === 'yum') return packages(os, program, args, onStop)
+  if (program === 'sh' && args[2] === 'runbook-apt') return packages(os, 'apt-get', args.slice(3), onStop)
+  if (program === 'rpm' && args[0] === '--import') {
+    const path = args[1] ?? ''
+    const exists = estate.hosts[host]?.files[path] !== undefined
+    return exists ? exit(0) : exit(1, '', `error: ${path}: import read failed(2).\n`)
   }
-  if (program === 'install' && words[0] === '-d') {
-    const folder = words.at(-1) ?? ''
+  if (program === 'install' && args[0] === '-d') {
+    const folder = args.at(-1) ?? ''
     const files = estate.hosts[host]?.files ?? {}
-    files[`${folder.replace(/\/$/, '')}/`] = { content: '', mode: modeOf(words).slice(-4) }
+    files[`${folder.replace(/\/$/, '')}/`] = { content: '', mode: modeOf(args).slice(-4) }
     return exit(0)
   }
   return undefined
@@ -83,17 +83,17 @@ function machineText(os: OsState): string {
 
 function fileText(estate: Estate, host: string, path: string): Exit {
   const files = estate.hosts[host]?.files ?? {}
-  const found = files[path]
-  if (found) {
-    const sum = createHash('sha256').update(found.content).digest('hex')
-    return exit(0, `regular file|${Number(found.mode)}\n${sum}  -\n`)
+  const file = files[path]
+  if (file) {
+    const sha256 = createHash('sha256').update(file.content).digest('hex')
+    return exit(0, `regular file|${Number(file.mode)}\n${sha256}  -\n`)
   }
   const folder = `${path.replace(/\/$/, '')}/`
   if (files[folder]) return exit(0, `directory|${Number(files[folder].mode)}\n`)
   return exit(1, '', `stat: cannot stat '${path}': No such file or directory\n`)
 }
 
-/** Where systemd looks for the files of units, the first that has one counts. */
+/** Folders in which systemd looks for unit files, in order of precedence. */
 const UNIT_FOLDERS = [
   '/etc/systemd/system',
   '/run/systemd/system',
@@ -102,18 +102,18 @@ const UNIT_FOLDERS = [
   '/lib/systemd/system',
 ]
 
-/** A unit that a package brought or whose file somebody wrote; undefined: there is none. Nothing is changed by looking. */
+/** Returns the state of a unit that comes from a package or a unit file, or undefined if there is no such unit. */
 function unitOf(estate: Estate, host: string, name: string): OsState['services'][string] | undefined {
   const known = osOf(estate, host).services[name]
   if (known !== undefined && !known.written) return known
   const file = /\.[a-z]+$/.test(name) ? name : `${name}.service`
   const files = estate.hosts[host]?.files ?? {}
   const text = UNIT_FOLDERS.flatMap(folder =>
-    [file, file.replace(/@[^.]*/, '@')].map(one => `${folder}/${one}`),
+    [file, file.replace(/@[^.]*/, '@')].map(fileName => `${folder}/${fileName}`),
   )
     .map(path => files[path]?.content)
     .find(content => content !== undefined)
-  // What runs is still known when its file is gone.
+  // systemd still reports a running unit after its file is deleted.
   if (text === undefined) return known?.active ? known : undefined
   const { active = false, enabled = false } = known ?? {}
   return { active, enabled, written: true, ...(!/^\[Install\]/m.test(text) && { fixed: 'static' }) }
@@ -122,15 +122,15 @@ function unitOf(estate: Estate, host: string, name: string): OsState['services']
 function systemctl(
   estate: Estate,
   host: string,
-  words: readonly string[],
-  stops: (unit: string) => void,
+  args: readonly string[],
+  onStop: (unit: string) => void,
 ): Exit | undefined {
   const os = osOf(estate, host)
-  const names = words
+  const names = args
     .slice(1)
     .filter(word => !word.startsWith('-'))
     .map(word => word.replace(/\.service$/, ''))
-  const verb = words[0] ?? ''
+  const verb = args[0] ?? ''
   if (verb === 'is-system-running') return exit(0, 'running\n')
   if (verb === 'show') {
     const unit = unitOf(estate, host, names[0] ?? '')
@@ -142,8 +142,8 @@ function systemctl(
   }
   for (const name of names) {
     const unit = unitOf(estate, host, name)
-    // Of a unit that no package here would bring nobody can say that a real machine has none.
-    if (!unit && !Object.values(os.archive).some(one => one.unit === name)) return undefined
+    // Leave unknown units unsimulated, since a real machine might have them.
+    if (!unit && !Object.values(os.archive).some(offered => offered.unit === name)) return undefined
     if (!unit) return exit(5, '', `Failed to ${verb} ${name}.service: Unit ${name}.service not found.\n`)
     if (verb === 'is-active') return unit.active ? exit(0, 'active\n') : exit(3, 'inactive\n')
     os.services[name] = unit
@@ -153,15 +153,15 @@ function systemctl(
         '',
         'The unit files have no installation config (WantedBy=, RequiredBy=, Also=, Alias=\n',
       )
-    if (['stop', 'restart', 'reload-or-restart'].includes(verb)) stops(name)
+    if (['stop', 'restart', 'reload-or-restart'].includes(verb)) onStop(name)
     if (verb === 'enable') unit.enabled = true
     if (verb === 'disable') unit.enabled = false
     if (
       ['start', 'restart', 'reload-or-restart'].includes(verb) ||
-      (verb === 'enable' && words.includes('--now'))
+      (verb === 'enable' && args.includes('--now'))
     )
       unit.active = true
-    if (verb === 'stop' || (verb === 'disable' && words.includes('--now'))) unit.active = false
+    if (verb === 'stop' || (verb === 'disable' && args.includes('--now'))) unit.active = false
     if (verb === 'reload' && !unit.active)
       return exit(1, '', `${name}.service is not active, cannot reload.\n`)
   }
@@ -171,22 +171,22 @@ function systemctl(
 function packages(
   os: OsState,
   program: string,
-  words: readonly string[],
-  stops: (unit: string) => void,
+  args: readonly string[],
+  onStop: (unit: string) => void,
 ): Exit {
-  if (words.includes('update')) return exit(0, 'Reading package lists...\n')
-  const at = words.indexOf('install')
-  if (at < 0) return exit(100, '', `E: Invalid operation ${words[0] ?? ''}\n`)
-  const wanted = words.slice(at + 1).map(word => word.split('='))
+  if (args.includes('update')) return exit(0, 'Reading package lists...\n')
+  const installIndex = args.indexOf('install')
+  if (installIndex < 0) return exit(100, '', `E: Invalid operation ${args[0] ?? ''}\n`)
+  const wanted = args.slice(installIndex + 1).map(word => word.split('='))
   const unknown = wanted.find(([name = '']) => !os.archive[name])
   if (unknown) return exit(100, '', `E: Unable to locate package ${unknown[0] ?? ''}\n`)
   for (const [name = '', version] of wanted) {
     const offered = os.archive[name]
-    // Debian's packages also restart what they bring anew.
-    const isOther = os.packages[name] !== (version ?? offered?.version)
-    if (offered?.unit !== undefined && program === 'apt-get' && isOther) stops(offered.unit)
+    // Debian packages restart their service on upgrade.
+    const isVersionChange = os.packages[name] !== (version ?? offered?.version)
+    if (offered?.unit !== undefined && program === 'apt-get' && isVersionChange) onStop(offered.unit)
     os.packages[name] = version ?? offered?.version ?? ''
-    // Debian's packages start what they bring; the others leave that to the administrator.
+    // Debian packages start their service on installation; RPM packages do not.
     if (offered?.unit !== undefined)
       os.services[offered.unit] ??= { active: program === 'apt-get', enabled: program === 'apt-get' }
     if (name === 'curl') os.curl = true
@@ -197,7 +197,7 @@ function packages(
   )
 }
 
-function modeOf(words: readonly string[]): string {
-  const at = words.findIndex(word => word === '-m' || word === '--mode')
-  return at < 0 ? '0755' : (words[at + 1] ?? '0755')
+function modeOf(args: readonly string[]): string {
+  const index = args.findIndex(word => word === '-m' || word === '--mode')
+  return index < 0 ? '0755' : (args[index + 1] ?? '0755')
 }

@@ -8,12 +8,10 @@ import { usedHosts } from '../usedHosts.ts'
 import { askCgroups, cgroupFindings, cgroupPage } from './cgroups.ts'
 import { askMachine, clock, disk } from './facts.ts'
 
-/** Clocks further apart than this many seconds are a finding. */
 const MOST_SECONDS_APART = 1
-/** Where engines keep their data. */
 const DATA = '/var'
 
-/** What is asked of hosts before a plan is made: all what they are, several what time it is, and those with an engine what room it has. */
+/** Lists the facts read before planning: each host's machine, its clock in a swarm, and its free disk space if it runs Docker Engine. */
 export function asks(topology: Topology): readonly FactRef[] {
   const hosts = usedHosts(topology)
   const perHost = hosts.flatMap(host => [
@@ -24,19 +22,18 @@ export function asks(topology: Topology): readonly FactRef[] {
   return [...perHost, ...askCgroups(topology)]
 }
 
-/** Free megabytes where engines keep their data; undefined when it could not be told. */
+/** Returns the free megabytes on the file system with Docker's data, or undefined if unknown. */
 export function freeDataMb(facts: Facts, host: HostName): number | undefined {
   return answerTo(ask(disk, host, { path: DATA }), facts)?.freeMb
 }
 
-/** Findings over hosts as machines: tools, names, clocks. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   const hosts = usedHosts(topology)
   return settle(topology, pages, [
     ...tools(topology, facts),
     ...roots(topology, facts),
     ...cgroupFindings(topology, facts),
-    // Only a cluster knows its hosts by these names, and agrees on a time.
+    // Hostnames and clocks matter only in a swarm.
     ...(swarmIn(topology) === undefined ? [] : [...names(hosts, topology, facts), ...clocks(hosts, facts)]),
   ])
 }
@@ -47,7 +44,7 @@ function tools(topology: Topology, facts: Facts): readonly Finding[] {
     .map(host => ({
       code: 'RB0801',
       severity: 'error',
-      message: `${host} has no curl, which runbook uses there to ask the engine and UCP`,
+      message: `${host} has no curl, which runbook uses there to query Docker Engine and UCP`,
       path: ['hosts', host],
       host,
       help: `install it on ${host}: apt-get install curl, or yum install curl`,
@@ -60,22 +57,22 @@ function roots(topology: Topology, facts: Facts): readonly Finding[] {
     .map(host => ({
       code: 'RB0805',
       severity: 'warning',
-      message: `commands on ${host} do not run as root: what installs, starts or writes below /etc will fail`,
+      message: `commands on ${host} do not run as root: steps that install packages, start services or write to /etc will fail`,
       path: ['hosts', host],
       host,
-      help: 'log in as root, or give sudo on that host; a user of the group docker can do the rest',
+      help: 'log in as root, or give sudo on that host; for all other steps, membership in the group docker is enough',
     }))
 }
 
 function names(hosts: readonly HostName[], topology: Topology, facts: Facts): readonly Finding[] {
-  const found: Finding[] = []
+  const problems: Finding[] = []
   const owners = new Map<string, HostName>()
   for (const host of hosts) {
     const hostname = answerTo(askMachine(host), facts)?.hostname
     if (hostname === undefined) continue
     const other = owners.get(hostname)
     if (other !== undefined) {
-      found.push({
+      problems.push({
         code: 'RB0802',
         severity: 'error',
         message: `${host} and ${other} both call themselves '${hostname}'`,
@@ -86,7 +83,7 @@ function names(hosts: readonly HostName[], topology: Topology, facts: Facts): re
     }
     owners.set(hostname, host)
     if (hostname !== host && topology.docker.hosts.includes(host)) {
-      found.push({
+      problems.push({
         code: 'RB0803',
         severity: 'error',
         message: `the playbook's host '${host}' calls itself '${hostname}', and so will 'docker node ls'`,
@@ -96,10 +93,10 @@ function names(hosts: readonly HostName[], topology: Topology, facts: Facts): re
       })
     }
   }
-  return found
+  return problems
 }
 
-/** By how much a host's clock is ahead of the controller's, in seconds: it was read at some time between question and answer. */
+/** Range of seconds by which a host's clock is ahead of the controller's. The range is as wide as the query's round trip. */
 interface Ahead {
   readonly host: HostName
   readonly least: number
@@ -107,32 +104,28 @@ interface Ahead {
 }
 
 function aheadOf(host: HostName, facts: Facts): readonly Ahead[] {
-  const seen = answerTo(ask(clock, host), facts)
-  if (!seen) return []
-  // Snapshots of earlier versions do not say when they asked.
-  const { epochSeconds, askedMs = 0, answeredMs = 0 } = seen
+  const reading = answerTo(ask(clock, host), facts)
+  if (!reading) return []
+  // Snapshots from earlier versions lack the query times.
+  const { epochSeconds, askedMs = 0, answeredMs = 0 } = reading
   return [{ host, least: epochSeconds - answeredMs / 1000, most: epochSeconds - askedMs / 1000 }]
 }
 
-/**
- * Hosts whose clock is further than so many seconds from the middle one of all that were seen, whenever between question and answer they were
- * read; negative: behind.
- */
+/** Returns the hosts whose clock differs from the median by more than `maxSeconds`, allowing for round trips. A negative result means behind. */
 export function clocksOff(
   hosts: readonly HostName[],
   facts: Facts,
-  mostSeconds: number,
+  maxSeconds: number,
 ): readonly { readonly host: HostName; readonly seconds: number }[] {
-  const about = ({ least, most }: Ahead): number => (least + most) / 2
-  const seen = hosts.flatMap(host => aheadOf(host, facts)).sort((a, b) => about(a) - about(b))
-  const middle = seen[Math.floor(seen.length / 2)]
-  if (!middle) return []
-  return seen
-    .filter(one => Math.max(one.least - middle.most, middle.least - one.most) > mostSeconds)
-    .map(one => ({ host: one.host, seconds: Math.round(about(one) - about(middle)) }))
+  const midpoint = ({ least, most }: Ahead): number => (least + most) / 2
+  const offsets = hosts.flatMap(host => aheadOf(host, facts)).sort((a, b) => midpoint(a) - midpoint(b))
+  const median = offsets[Math.floor(offsets.length / 2)]
+  if (!median) return []
+  return offsets
+    .filter(offset => Math.max(offset.least - median.most, median.least - offset.most) > maxSeconds)
+    .map(offset => ({ host: offset.host, seconds: Math.round(midpoint(offset) - midpoint(median)) }))
 }
 
-/** '600 s behind the others'. */
 export function showOff(seconds: number): string {
   return `${Math.abs(seconds)} s ${seconds > 0 ? 'ahead of' : 'behind'} the others`
 }
@@ -183,7 +176,7 @@ export const pages: readonly RulePage[] = [
     title: 'Clocks differ by more than a second',
     severity: 'warning',
     acceptable: true,
-    why: "Clock skew triggers elections, makes health reports look stale and breaks TLS. The limit of one second is runbook's own. The time that asking and answering took is allowed for.",
+    why: "Clock skew triggers elections, makes health reports look stale and breaks TLS. The limit of one second is runbook's own. Network delay is allowed for.",
     fix: 'Run NTP on all hosts and check again.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md',

@@ -2,14 +2,13 @@ import { createHash } from 'node:crypto'
 import type { Check, Command, HostName, Step, StepId, Value } from '../../plan/step.ts'
 import { aptScript } from './apt.ts'
 
-/** What the builders below leave to the caller. */
+/** The host, section and dependencies of a step. */
 export interface Place {
   readonly host: HostName
   readonly section: string
   readonly needs: readonly StepId[]
 }
 
-/** What most steps share; a step names only what differs. */
 export const plain = {
   requires: [],
   during: [],
@@ -17,22 +16,21 @@ export const plain = {
   inDoubt: 'repeat',
 } as const satisfies Partial<Step>
 
-/** A check that a file has exactly this text and mode. */
 export function fileIs(host: HostName, path: string, sha256: string, mode: string): Check {
   return { fact: 'os.file', host, args: { path }, is: { kind: 'file', mode, sha256 } }
 }
 
-/** A file with a text known now (`content` a string) or pinned beside the playbook. Secrets do not go this way: their digest is not known. */
+/** Builds a step that writes a file from a string or a pinned local file. Not for secrets, whose digest is unknown when planning. */
 export function file(
   place: Place,
-  what: {
+  options: {
     readonly path: string
     readonly mode: string
     readonly content: string | { readonly file: string; readonly sha256: string }
     readonly title: string
   },
 ): Step {
-  const { content, mode, path } = what
+  const { content, mode, path } = options
   const sha256 =
     typeof content === 'string' ? createHash('sha256').update(content).digest('hex') : content.sha256
   const value: Value = content
@@ -41,7 +39,7 @@ export function file(
     ...place,
     id: `os.file@${place.host}:${path}`,
     kind: 'os.file',
-    title: what.title,
+    title: options.title,
     goal: [fileIs(place.host, path, sha256, mode)],
     run: [{ write: path, content: value, mode }],
     withinSeconds: 5,
@@ -49,15 +47,15 @@ export function file(
   }
 }
 
-/** A check that a systemd unit runs and starts at boot. */
+/** Builds a check that a systemd unit is running and enabled at boot. */
 export function serviceRuns(host: HostName, name: string): Check {
   return { fact: 'os.service', host, args: { name }, is: { active: true, enabled: true } }
 }
 
-/** A systemd unit that runs and starts at boot. `also` are further checks of the same goal (that it answers, for example). */
+/** Builds a step that starts and enables a systemd unit. `also` adds further checks to the step's goal. */
 export function service(
   place: Place,
-  what: {
+  options: {
     readonly name: string
     readonly title: string
     readonly requires?: readonly Check[]
@@ -68,18 +66,18 @@ export function service(
   return {
     ...plain,
     ...place,
-    id: `os.service@${host}:${what.name}`,
+    id: `os.service@${host}:${options.name}`,
     kind: 'os.service',
-    title: what.title,
-    requires: what.requires ?? [],
-    goal: [serviceRuns(host, what.name), ...(what.also ?? [])],
-    run: startAlsoAtBoot(what.name, 120),
+    title: options.title,
+    requires: options.requires ?? [],
+    goal: [serviceRuns(host, options.name), ...(options.also ?? [])],
+    run: startAlsoAtBoot(options.name, 120),
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 15 },
   }
 }
 
-/** `enable --now` starts nothing that is enabled already where systemd is older than 233, as on Ubuntu 16.04 [systemd/systemd#302]. */
+/** Uses two commands, since before systemd 233 (Ubuntu 16.04) `enable --now` does not start an already enabled unit [systemd/systemd#302]. */
 export function startAlsoAtBoot(unit: string, timeoutSeconds: number): readonly Step['run'][number][] {
   return [
     { exec: { argv: ['systemctl', 'enable', unit] }, timeoutSeconds: 120 },
@@ -88,9 +86,9 @@ export function startAlsoAtBoot(unit: string, timeoutSeconds: number): readonly 
 }
 
 /**
- * The command lines that install packages without a question. Their sources must be in place.
- * @param replaces they come in place of others. Without it nothing is taken away for them: apt would remove the containerd of somebody's
- *   Kubernetes for the one that Docker Engine brings; yum stops by itself
+ * Returns operations that install packages non-interactively from the configured repositories.
+ * @param replaces lets apt remove conflicting packages. Off by default, since apt would otherwise remove the containerd of an existing
+ *   Kubernetes to install Docker Engine's
  */
 export function installPackages(
   manager: 'apt' | 'yum',
@@ -102,8 +100,8 @@ export function installPackages(
       { exec: { argv: ['yum', '--assumeyes', '--quiet', 'install', ...packages] }, timeoutSeconds: 1200 },
     ]
   }
-  const apt = (...words: readonly string[]): Command => ({
-    argv: ['sh', '-c', aptScript, 'runbook-apt', '--quiet', ...words],
+  const apt = (...args: readonly string[]): Command => ({
+    argv: ['sh', '-c', aptScript, 'runbook-apt', '--quiet', ...args],
     env: { DEBIAN_FRONTEND: 'noninteractive' },
   })
   return [

@@ -2,10 +2,7 @@ import { ask, type Fact, type Question } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { textArg } from '../os/text.ts'
 
-/**
- * Arguments: UID. systemd starts a unit only as a user and a group that exist, also if the unit names them by number. Those that have the
- * number already stay as they are.
- */
+/** Creates a user and a group with the ID UID unless they exist. systemd needs both, even if a unit names them by number. */
 export const accountScript = `set -u
 uid=$1 name=registry-$1
 while getent passwd "$name" >/dev/null || getent group "$name" >/dev/null; do name=$name-x; done

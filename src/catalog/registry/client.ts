@@ -8,13 +8,13 @@ import { askMember, loginOf, schemeOf, testerOf } from './facts.ts'
 import { digestOf, testImage } from './image.ts'
 import { askRunning } from './running.ts'
 
-/** Always the same layer is pushed, since a cancelled upload leaves files that Distribution 2.8 never purges. */
+/** Content of the test layer. It is always the same and always committed, since Distribution 2.8 never purges cancelled uploads. */
 const LAYER = 'runbook status'
 
 /**
- * Arguments: URL NAME MANIFEST CONFIG (digests) PUSH [REALM SERVICE]; standard input: curl configuration with the login. Prints `pull=` and
- * `push=`, each `ok` or the HTTP status and the answer. Each request has a connection of its own, so that a balancer may send it to another
- * member. No tag or image changes. Nothing is pushed where the pull fails: a storage that has lost its images stays empty for a restore.
+ * Tests a pull and a push as a client, and prints `pull=` and `push=` with `ok` or the HTTP error. Each request uses a new connection, so that
+ * a balancer may pick another member. The push is skipped if the pull fails, so that a wiped storage stays empty for a restore.
+ * Arguments: URL NAME MANIFEST-DIGEST CONFIG-DIGEST PUSH [REALM SERVICE]; standard input: curl configuration with the login.
  */
 export const clientScript = `set -u
 url=$1 name=$2 base=/v2/runbook/check
@@ -53,7 +53,7 @@ if registry 202 -D - -X POST "$url$base/blobs/uploads/" && follow &&
   registry 201 -X PUT "$url$upload&digest=${digestOf(LAYER)}"
 then echo push=ok; else echo "push=$(failure)"; fi`
 
-/** 'ok', or the reason of a failure. `push` is absent where it was not tried. */
+/** Results of the test pull and push: 'ok' or the reason for the failure. `push` is absent if it was not tried. */
 type ClientResult = { readonly pull: string; readonly push?: string }
 
 export const client: Fact<ClientResult> = {
@@ -71,8 +71,8 @@ export const client: Fact<ClientResult> = {
     stdin: loginOf(args),
   }),
   parse({ code, stdout }, _, masked = asItIs) {
-    const seen = fieldsOf(masked(stdout))
-    const [pull, push] = [seen.get('pull'), seen.get('push')]
+    const fields = fieldsOf(masked(stdout))
+    const [pull, push] = [fields.get('pull'), fields.get('push')]
     if (code !== 0 || pull === undefined) return undefined
     return { pull: explainAnswer(pull), ...(push !== undefined && { push: explainAnswer(push) }) }
   },
@@ -80,7 +80,7 @@ export const client: Fact<ClientResult> = {
 
 const STORAGE_FULL = 'the storage is full'
 
-/** The registry names an error of its file system by its number (errno.h). */
+/** Explanations for the registry's error responses. File system errors appear as errno numbers. */
 const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/"Err":(28|122)\b|no space left|QuotaExceeded|StorageFull/i, STORAGE_FULL],
   [/"Err":30\b/, 'the storage is mounted read-only'],
@@ -104,13 +104,13 @@ function explainAnswer(answer: string): string {
   return status === '000' ? cause : `${cause} (HTTP ${status})`
 }
 
-/** The member that plays the client; undefined where the registry is on no host that answers. */
+/** Picks the member on which the test client runs. Returns undefined if no host that answers has the registry installed. */
 function clientHost(spec: RegistrySpec, facts: Facts): HostName | undefined {
   const installed = spec.hosts.filter(host => answerTo(askMember(spec, host), facts))
   return installed.find(host => answerTo(askMember(spec, host), facts)?.serves) ?? installed[0]
 }
 
-/** The URLs at which clients arrive: the shared address, else each balancer, else the member itself. */
+/** Returns the URLs that clients use: the shared address, else each balancer, else the member itself. */
 function entrances(
   { loadBalancer, hosts }: Topology,
   spec: RegistrySpec,
@@ -124,10 +124,10 @@ function entrances(
   const front = loadBalancer?.registry
   if (!front) return [`${scheme}://${endpoint('127.0.0.1', port)}`]
   if (loadBalancer.kind === 'external') return [spec.externalUrl]
-  const own = ['*', '::', '0.0.0.0'].includes(front.bind)
+  const balancerAddresses = ['*', '::', '0.0.0.0'].includes(front.bind)
     ? loadBalancer.hosts.map(host => hosts[host]?.address ?? host)
     : [front.bind]
-  return (loadBalancer.address ? [loadBalancer.address.ip] : own).map(
+  return (loadBalancer.address ? [loadBalancer.address.ip] : balancerAddresses).map(
     address => `${scheme}://${endpoint(address, front.port)}`,
   )
 }
@@ -152,14 +152,14 @@ export function clientQuestions(topology: Topology, facts: Facts): readonly Ques
   )
 }
 
-/** One row for each entrance. */
+/** Returns one status row for each URL that clients use. */
 export function clientRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   return clientQuestions(topology, facts).map(question => {
     const row = { item: 'push and pull', host: question.host }
     const url = textArg(question.args, 'url')
-    const seen = answerTo(question, facts)
-    if (!seen) return { ...row, state: 'unknown', detail: `${url}: could not tell` }
-    const { pull, push } = seen
+    const result = answerTo(question, facts)
+    if (!result) return { ...row, state: 'unknown', detail: `${url}: could not tell` }
+    const { pull, push } = result
     if (pull !== 'ok') return { ...row, state: 'degraded', detail: `${url}: pull fails: ${pull}` }
     if (push === undefined) return { ...row, state: 'ok', detail: `${url}: answers; no push was tried` }
     if (push === 'ok') return { ...row, state: 'ok', detail: `${url}: both work` }

@@ -4,9 +4,9 @@ import type { Product } from '../product.ts'
 import { asksFormer, formerMembers } from './former.ts'
 import { collect } from './plays/collect.ts'
 
-/** The products as `collect` has them. The balancer comes last, as in `apply`: so whom an interrupted run took out is put back. */
+/** The products as the `collect` command plans them. The balancer stays active, so that members drained by an interrupted run are re-enabled. */
 export const collectProducts: readonly Product[] = products.map(product => {
-  const own = { ...product, findings: () => [] }
+  const withoutFindings = { ...product, findings: () => [] }
   if (product.name === 'registry')
     return {
       ...product,
@@ -14,5 +14,5 @@ export const collectProducts: readonly Product[] = products.map(product => {
       plays: { converge: collect },
       findings: formerMembers,
     }
-  return product.name === 'loadBalancer' ? own : idle(product)
+  return product.name === 'loadBalancer' ? withoutFindings : idle(product)
 })

@@ -7,10 +7,8 @@ import { copyOf, paths } from './paths.ts'
 type Secret = { readonly secret: string }
 
 /**
- * A whole config.yml, the same on every member. There is no cache of layers on purpose: each member has its own, and would go on
- * answering for a layer that was deleted through another one. In a container it has the secrets, too: variables would be seen by whoever
- * may ask the engine.
- * @param isReadOnly pulls work and pushes are refused
+ * Renders config.yml, which is identical on all members. The layer cache is off, since a member's cache would keep serving layers deleted
+ * through another member. For a container the file includes the secrets, since `docker inspect` would expose environment variables.
  */
 export function registryConfig(
   { name, storage }: Pick<Topology, 'name' | 'storage'>,
@@ -18,7 +16,7 @@ export function registryConfig(
   isReadOnly = false,
 ): Value {
   const { port, mirrorOf, secret, image } = spec
-  const hidden = (key: string, value: Secret): readonly Value[] =>
+  const secretLine = (key: string, value: Secret): readonly Value[] =>
     image === undefined ? [] : [`${key}: `, { json: value }, '\n']
   const driver = driverOf(storage, spec)
   return joined([
@@ -29,7 +27,7 @@ log:
 storage:
 ${driverLines(driver)}
 `,
-    ...secretsOf(driver).flatMap(([key, value]) => hidden(`    ${key}`, value)),
+    ...secretsOf(driver).flatMap(([key, value]) => secretLine(`    ${key}`, value)),
     `${disablesRedirects(storage, spec) ? '  redirect: { disable: true }\n' : ''}  delete: { enabled: true }
   maintenance:
     readonly: { enabled: ${String(isReadOnly)} }
@@ -37,7 +35,7 @@ http:
   addr: ':${String(port)}'
 ${frontLines(spec)}
 `,
-    ...hidden('  secret', secret),
+    ...secretLine('  secret', secret),
     `  draintimeout: 60s
   headers: { X-Content-Type-Options: [nosniff] }
 ${loginLines(spec)}`,
@@ -47,7 +45,7 @@ ${loginLines(spec)}`,
           `proxy:
   remoteurl: ${mirrorOf.url}
 ${mirrorOf.login === undefined ? '' : `  username: ${JSON.stringify(mirrorOf.login.username)}\n`}`,
-          ...(mirrorOf.login ? hidden('  password', mirrorOf.login.password) : []),
+          ...(mirrorOf.login ? secretLine('  password', mirrorOf.login.password) : []),
         ]),
     `${manifestLines(spec)}health:
   storagedriver: { enabled: true, interval: 10s, threshold: 3 }
@@ -55,7 +53,7 @@ ${mirrorOf.login === undefined ? '' : `  username: ${JSON.stringify(mirrorOf.log
   ])
 }
 
-/** As it lies on a member's disk. */
+/** Returns the path, mode and content of a member's config.yml. */
 export function configFile(
   topology: Pick<Topology, 'name' | 'storage'>,
   spec: RegistrySpec,
@@ -65,21 +63,21 @@ export function configFile(
   return { path: paths.config, mode, content: registryConfig(topology, spec, isReadOnly) }
 }
 
-/** Neighbouring texts as one. */
+/** Concatenates values, merging adjacent strings. */
 function joined(parts: readonly Value[]): Value {
-  const all: Value[] = []
+  const merged: Value[] = []
   for (const part of parts) {
-    const last = all.at(-1)
-    if (typeof part === 'string' && typeof last === 'string') all.splice(-1, 1, last + part)
-    else all.push(part)
+    const last = merged.at(-1)
+    if (typeof part === 'string' && typeof last === 'string') merged.splice(-1, 1, last + part)
+    else merged.push(part)
   }
-  const [first = ''] = all
-  return all.length > 1 ? { join: all } : first
+  const [first = ''] = merged
+  return merged.length > 1 ? { join: merged } : first
 }
 
 /**
- * TLS, and the URL to which an upload is sent on. A relative URL is right by whichever name, port and scheme the client came, also through a
- * proxy that ends TLS. A member without TLS names the `externalUrl` only if the playbook states it.
+ * Renders the TLS and upload URL settings. Relative URLs work behind any name, port or TLS-terminating proxy, so a fixed host is set only for
+ * a member without TLS whose playbook states `externalUrl`.
  */
 function frontLines({ certificates, externalUrl, isUrlStated }: RegistrySpec): string {
   if (certificates === undefined) return isUrlStated ? `  host: ${externalUrl}` : '  relativeurls: true'
@@ -87,7 +85,10 @@ function frontLines({ certificates, externalUrl, isUrlStated }: RegistrySpec): s
   tls: { certificate: ${copyOf(paths.certificate)}, key: ${copyOf(paths.key)} }`
 }
 
-/** True if members serve layers themselves. Clients reach Amazon; another object store is often reached by the members only. */
+/**
+ * True if members serve layers themselves instead of redirecting clients to the object store. By default only Amazon S3 gets redirects, since
+ * clients often cannot reach other stores.
+ */
 function disablesRedirects(storage: StorageSpec, { redirect }: RegistrySpec): boolean {
   if (folderOf(storage) !== undefined) return false
   return !(redirect ?? (storage.kind === 's3' && storage.endpoint === undefined))
@@ -95,7 +96,7 @@ function disablesRedirects(storage: StorageSpec, { redirect }: RegistrySpec): bo
 
 const WINDOWS_LAYERS = ['https://mcr.microsoft.com/', 'https://go.microsoft.com/']
 
-/** Accepts the images that DTR accepts, which the registry refuses by default: foreign layers, and schema 1 (removed in version 3). */
+/** Renders settings that allow foreign layers and, before version 3, schema 1 manifests. DTR accepts both; the registry by default does not. */
 function manifestLines({ foreignLayers = WINDOWS_LAYERS, version }: RegistrySpec): string {
   const patterns = foreignLayers.map(prefix =>
     JSON.stringify(`^${prefix.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')}`),
@@ -125,7 +126,7 @@ ${rootCertBundle === undefined ? '' : `    rootcertbundle: ${copyOf(paths.tokenC
 export function registrySecrets({ storage }: Pick<Topology, 'storage'>, spec: RegistrySpec): Value {
   const { secret, mirrorOf } = spec
   const driver = driverOf(storage, spec)
-  const all: readonly (readonly [string, Secret])[] = [
+  const variables: readonly (readonly [string, Secret])[] = [
     ['REGISTRY_HTTP_SECRET', secret],
     ...(mirrorOf?.login ? [['REGISTRY_PROXY_PASSWORD', mirrorOf.login.password] as const] : []),
     ...secretsOf(driver).map(
@@ -133,11 +134,11 @@ export function registrySecrets({ storage }: Pick<Topology, 'storage'>, spec: Re
     ),
   ]
   return {
-    join: all.flatMap(([key, value]): readonly Value[] => [`${key}=`, { json: { json: value } }, '\n']),
+    join: variables.flatMap(([key, value]): readonly Value[] => [`${key}=`, { json: { json: value } }, '\n']),
   }
 }
 
-/** The folder of the host that images are in; undefined: they are in an object store. */
+/** Returns the host folder that holds the images, or undefined for an object store. */
 export function folderOf(storage: StorageSpec): string | undefined {
   switch (storage.kind) {
     case 'path':
@@ -170,7 +171,7 @@ function driverOf(storage: StorageSpec, { image }: RegistrySpec): Driver {
           bucket: storage.bucket,
           regionendpoint:
             storage.endpoint ?? (isBuiltInRegion(storage.region) ? undefined : awsEndpoint(storage)),
-          // 2.x does so by itself where there is an endpoint, 3.x only when told [distribution/distribution#4528].
+          // Version 2 uses path style with any custom endpoint; version 3 needs this setting [distribution/distribution#4528].
           forcepathstyle: image !== undefined && storage.endpoint !== undefined ? true : undefined,
           rootdirectory: storage.rootDirectory === '' ? undefined : storage.rootDirectory,
           accesskey: storage.accessKey,
@@ -193,14 +194,14 @@ function driverOf(storage: StorageSpec, { image }: RegistrySpec): Driver {
           region: storage.region,
         },
       }
-    // Refused by a rule (RB1003): what is planned all the same has no driver.
+    // Rule RB1003 rejects these kinds of storage, so the parameters do not matter.
     case 'azure':
     case 'gcs':
       return { name: storage.kind, parameters: {} }
   }
 }
 
-/** Without secrets. A string of JSON is one of YAML. */
+/** Renders the driver's parameters without secrets. Values are written as JSON, which is valid YAML. */
 function driverLines({ name, parameters }: Driver): string {
   const lines = Object.entries(parameters).flatMap(([key, value]) =>
     value === undefined || typeof value === 'object' ? [] : [`    ${key}: ${JSON.stringify(value)}`],

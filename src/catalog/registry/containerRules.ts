@@ -43,17 +43,17 @@ export const enginePages: readonly RulePage[] = [
 
 const find = finder([...containerPages, ...enginePages])
 
-/** What can be said from the playbook alone about a registry that runs from an image. */
+/** Checks the playbook's settings for a registry that runs in a container. */
 export function containerRules({ storage }: Topology, spec: RegistrySpec): readonly Finding[] {
   const { image, version, port, uid } = spec
   if (image === undefined) return []
   const tag = /:v?(\d+(?:\.\d+)*)[^/:@]*(?:@.*)?$/.exec(image)?.[1]
-  const agree = tag === undefined || coversVersion(tag, version) || coversVersion(version, tag)
+  const versionsAgree = tag === undefined || coversVersion(tag, version) || coversVersion(version, tag)
   return [
     ...(storage.kind === 'swift' && atLeast(version, '3')
       ? [find('RB1009', ['storage', 'kind'], `registry ${version} has no driver for Swift`, 'use 2.8 or S3')]
       : []),
-    ...(agree
+    ...(versionsAgree
       ? []
       : [
           find(
@@ -76,7 +76,7 @@ export function containerRules({ storage }: Topology, spec: RegistrySpec): reado
   ]
 }
 
-/** Hosts whose engine is nobody else's business. */
+/** Queries Docker Engine on the registry hosts that the playbook's `docker` section does not cover. */
 export function asksEngines(topology: Topology): readonly FactRef[] {
   const { registry, docker } = topology
   if (registry?.image === undefined) return []
@@ -85,7 +85,7 @@ export function asksEngines(topology: Topology): readonly FactRef[] {
 
 export function missingEngines(topology: Topology, facts: Facts): readonly Finding[] {
   return asksEngines(topology)
-    .filter(ask => answerTo(ask, facts) === null)
+    .filter(question => answerTo(question, facts) === null)
     .map(({ host }) => ({
       ...find(
         'RB1053',

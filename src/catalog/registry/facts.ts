@@ -12,10 +12,10 @@ import { memberScript, pulledScript, readByTokenScript, readScript, usersScript 
 type Member = {
   readonly version: string
   readonly asWanted: boolean
-  /** It runs, and has read its files as they are now. */
+  /** True if the registry is running and has loaded the current version of its files. */
   readonly loaded: boolean
   readonly readOnly: boolean
-  /** What it answers to a request for /v2/; 0: nothing. */
+  /** HTTP status of a request for /v2/, or 0 without an answer. */
   readonly code: number
   readonly serves: boolean
 }
@@ -34,25 +34,25 @@ export const member: Fact<Member> = {
   }),
   parse(exit, args) {
     if (exit.code === 3) return null
-    const seen = fieldsOf(exit.stdout)
-    const version = versionIn(seen.get('version'))
-    const code = Number(seen.get('code') ?? Number.NaN)
+    const state = fieldsOf(exit.stdout)
+    const version = versionIn(state.get('version'))
+    const code = Number(state.get('code') ?? Number.NaN)
     if (exit.code !== 0 || version === undefined || !Number.isInteger(code)) return undefined
     return {
       version,
       asWanted: coversVersion(textArg(args, 'version'), version),
-      loaded: seen.get('loaded') === 'yes',
-      readOnly: seen.get('readonly') === 'yes',
+      loaded: state.get('loaded') === 'yes',
+      readOnly: state.get('readonly') === 'yes',
       code,
       serves: code === 200 || code === 401,
     }
   },
-  reason: (seen, host) =>
-    seen === null || seen.serves
+  reason: (state, host) =>
+    state === null || state.serves
       ? undefined
-      : seen.code === 0
+      : state.code === 0
         ? `it does not answer: journalctl -u docker-registry on ${host} says why`
-        : `it answers ${seen.code}: it does not reach its storage`,
+        : `it answers ${state.code}: it does not reach its storage`,
 }
 
 export const pulled: Fact<{ readonly version: string; readonly asWanted: boolean }> = {
@@ -72,7 +72,7 @@ export const pulled: Fact<{ readonly version: string; readonly asWanted: boolean
   },
 }
 
-/** '2.8.3' of 'v2.8.3+ds1' */
+/** Extracts '2.8.3' from 'v2.8.3+ds1'. */
 function versionIn(text: string | undefined): string | undefined {
   return /^v?(\d+(?:\.\d+)*)/.exec(text ?? '')?.[1]
 }
@@ -87,9 +87,9 @@ export const users: Fact<'same' | 'other'> = {
     stdin: passwords(objectOf(memberOf(args, 'users')) as unknown as NonNullable<RegistrySpec['users']>),
   }),
   parse({ code, stdout }) {
-    const said = stdout.trim()
+    const output = stdout.trim()
     if (code !== 0) return undefined
-    return said === 'none' ? null : said === 'same' || said === 'other' ? said : undefined
+    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
   },
 }
 
@@ -97,9 +97,9 @@ function namesOf(args: Json | undefined): readonly string[] {
   return Object.keys(objectOf(memberOf(args, 'users')))
 }
 
-/** In the order of their names, a line each. */
-export function passwords(of: NonNullable<RegistrySpec['users']>): Value {
-  return { join: Object.values(of).flatMap(password => [password, '\n']) }
+/** Returns the passwords one per line, in the same order as the user names. */
+export function passwords(accounts: NonNullable<RegistrySpec['users']>): Value {
+  return { join: Object.values(accounts).flatMap(password => [password, '\n']) }
 }
 
 export const image: Fact<'whole' | 'absent' | 'broken' | 'down'> = {
@@ -139,28 +139,27 @@ export function askMember(spec: RegistrySpec, host: HostName): Question<Member> 
   return ask(member, host, { port, scheme: schemeOf(spec), version })
 }
 
-/** The registry's own language. */
 export function schemeOf({ certificates }: RegistrySpec): 'http' | 'https' {
   return certificates === undefined ? 'http' : 'https'
 }
 
-/** Who pushes and pulls the test images: the account at the token server, or the first of the users. */
+/** Returns the account that pushes and pulls test images: the token server's account, or else the first user. */
 export function testerOf({
-  users: all = {},
+  users: accounts = {},
   tokenServer,
 }: RegistrySpec): { readonly username: string; readonly password: { readonly secret: string } } | undefined {
   if (tokenServer) return tokenServer.account
-  const [first] = Object.entries(all)
+  const [first] = Object.entries(accounts)
   return first && { username: first[0], password: first[1] }
 }
 
-export function usersAre(host: HostName, all: NonNullable<RegistrySpec['users']>): Check {
-  return { ...ask(users, host, { users: { ...all } }), is: 'same' }
+export function usersAre(host: HostName, accounts: NonNullable<RegistrySpec['users']>): Check {
+  return { ...ask(users, host, { users: { ...accounts } }), is: 'same' }
 }
 
-/** The image that was pushed through `of` comes whole through the member on `host`. */
-export function sees(topology: Topology, spec: RegistrySpec, host: HostName, of: HostName): Check {
-  const { digest, configDigest } = testImage(topology.name, of)
+/** Builds a check that the test image pushed through `pusher` can be pulled intact through `host`. */
+export function sees(topology: Topology, spec: RegistrySpec, host: HostName, pusher: HostName): Check {
+  const { digest, configDigest } = testImage(topology.name, pusher)
   const tester = testerOf(spec)
   const args = {
     port: spec.port,

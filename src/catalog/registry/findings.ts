@@ -56,7 +56,7 @@ export const pages: readonly RulePage[] = [
   },
 ]
 
-/** Findings over what was seen on the members. */
+/** Checks the observed state of the registry's members before any step runs. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry: spec } = topology
   if (!spec) return []
@@ -94,7 +94,7 @@ function readOnlyMember(spec: RegistrySpec, facts: Facts, host: HostName): reado
 function takenPort(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
   const listener = answerTo(askListener(host, spec.port), facts)
   if (!listener || listener.unit === UNIT) return []
-  // A container of ours is not in the unit's control group.
+  // A registry in a container runs outside the unit's control group, so it is recognized by port and program name.
   const isOurs =
     answerTo(askRunning(spec, host), facts)?.port === spec.port && listener.program.includes('registry')
   if (isOurs) return []
@@ -149,7 +149,7 @@ function imagesLeftBehind(
   ]
 }
 
-/** Which requests of clients fail during the rolling change, and for how long. */
+/** Describes which client requests will fail during the rolling change, and for how long. */
 function describeInterruptions(
   topology: Topology,
   spec: RegistrySpec,

@@ -28,14 +28,14 @@ export const formerPages: readonly RulePage[] = [
   },
 ]
 
-/** Where the storage can be looked into from a host: who has written there. */
+/** Queries the hosts' markers in the storage, if a member can read the storage directly. */
 export function asksFormer(topology: Topology): readonly FactRef[] {
   const target = directTarget(topology.storage)
   const [host] = topology.registry?.hosts ?? []
   return target === undefined || host === undefined ? [] : [marksRef(topology, target, host)]
 }
 
-/** Hosts that have a marker of this registry in the storage, and are none of its members. */
+/** Returns the hosts that have a marker in the storage but are no longer members. */
 export function markedFormerMembers(topology: Topology, facts: Facts): readonly HostName[] {
   return asksFormer(topology)
     .flatMap(question => Object.keys(objectOf(marksOf(question, facts))))
@@ -43,7 +43,7 @@ export function markedFormerMembers(topology: Topology, facts: Facts): readonly 
     .sort()
 }
 
-/** Refuses a collection of garbage. */
+/** Reports former members as errors, since they might accept pushes during garbage collection. */
 export function formerMembers(topology: Topology, facts: Facts): readonly Finding[] {
   const found = markedFormerMembers(topology, facts).map(host =>
     formerMember(topology, host, 'RB1052', 'error'),
@@ -51,7 +51,7 @@ export function formerMembers(topology: Topology, facts: Facts): readonly Findin
   return settle(topology, formerPages, found)
 }
 
-/** Warns of the former members that this run does not stop. */
+/** Warns of former members that this run does not stop. */
 export function unprunedMembers(topology: Topology, facts: Facts): readonly Finding[] {
   const found = markedFormerMembers(topology, facts)
     .filter(host => !hostsToPrune(topology).includes(host))
@@ -79,7 +79,7 @@ function marksOf(question: FactRef, facts: Facts) {
   return answerTo<{ readonly marks?: { readonly [host: string]: string } }>(question, facts)?.marks
 }
 
-/** With `--prune`, the hosts of the playbook that are no members. */
+/** Returns the playbook's hosts that are not registry members, or none without `--prune`. */
 export function hostsToPrune(topology: Topology): readonly HostName[] {
   return topology.prune
     ? lockableHosts(topology).filter(host => !topology.registry?.hosts.includes(host))

@@ -9,8 +9,8 @@ export interface Endpoint {
 }
 
 /**
- * The pool of the members. A member that wants a login answers 401 and is well.
- * @param endpoints of members that do not have the playbook's port and scheme yet
+ * Returns the balancer pool of the registry's members. The health check accepts 401, since a healthy member may require a login.
+ * @param endpoints overrides for members that still use an old port or scheme
  */
 export function registryPools(
   { registry, loadBalancer, hosts }: Topology,

@@ -14,7 +14,7 @@ import { pages as rulePages, rules } from './rules.ts'
 import { askRunning, running } from './running.ts'
 import { health, status } from './status.ts'
 
-/** The open registry, CNCF Distribution: members that are all alike, over one storage. */
+/** The open registry (CNCF Distribution): identical members that share one storage. */
 export const registry: Product = {
   name: 'registry',
   wanted: topology => topology.registry !== undefined,
@@ -58,11 +58,11 @@ export const registry: Product = {
   health,
   reports: clientQuestions,
   rules,
-  findings: (topology, seen) => [
-    ...findings(topology, seen),
-    ...unprunedMembers(topology, seen),
-    ...missingEngines(topology, seen),
-    ...upstreamFindings(topology, seen),
+  findings: (topology, observed) => [
+    ...findings(topology, observed),
+    ...unprunedMembers(topology, observed),
+    ...missingEngines(topology, observed),
+    ...upstreamFindings(topology, observed),
   ],
   pages: [...rulePages, ...pages, ...formerPages, ...enginePages, ...upstreamPages],
   kinds,

@@ -1,6 +1,5 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-/** Pages of the kinds of steps of the open registry. */
 export const kinds: readonly KindPage[] = [
   {
     kind: 'registry.mount',

@@ -13,8 +13,8 @@ import { schemeOf, testerOf } from './facts.ts'
 import { UNIT } from './paths.ts'
 
 /**
- * Arguments: URL. Sets `auth` to basic, bearer, none or unreachable, and `said` to curl's output. Uses the proxy of the registry's unit. The
- * certificate is not checked, since a container trusts other authorities than its host.
+ * Shell code that probes the upstream URL and sets `auth` to basic, bearer, none or unreachable. Uses the proxy settings of the registry's
+ * unit. The certificate is not verified, since a container trusts other CAs than its host.
  */
 const ASK_UPSTREAM = `set -uf
 command -v curl >/dev/null || exit 127
@@ -29,14 +29,14 @@ auth=\${auth:-none}`
 const PROBE = `${ASK_UPSTREAM}
 echo "$auth"`
 
-/** Arguments: URL, and 'yes' if the mirror can use basic authentication. */
+/** Fails if the mirror cannot use its upstream. Arguments: URL, and 'yes' if the mirror supports basic authentication. */
 const REQUIRE_UPSTREAM = `${ASK_UPSTREAM}
 case $auth,$2 in
   unreachable,*) printf '%s\\n' "$said" >&2; echo "runbook: a mirror cannot start while $1 is unreachable, so this member was left as it is" >&2; exit 3 ;;
   basic,no) echo "runbook: $1 asks for basic authentication, which a mirror of version 2 cannot use: runbook explain RB1146" >&2; exit 3 ;;
 esac`
 
-/** Arguments: ORIGIN REPOSITORY TAG [REALM SERVICE]. Standard input: curl configuration with the login. Fetches the manifest. */
+/** Fetches a manifest through the mirror. Arguments: ORIGIN REPOSITORY TAG [REALM SERVICE]; standard input: curl configuration with the login. */
 const PULL = `set -u
 origin=$1 repository=$2 tag=$3 login=$(cat)
 if [ $# -gt 3 ]; then
@@ -120,30 +120,30 @@ export function upstreamFindings(topology: Topology, facts: Facts): readonly Fin
   return settle(topology, upstreamPages, findings)
 }
 
-/** Ops that come before a member is touched. They fail if the mirror could not start again, or could not log in. */
+/** Returns operations that fail before a member is touched if the mirror could not start again or log in to its upstream. */
 export function requireUpstream({ mirrorOf, version }: RegistrySpec): readonly Op[] {
   if (mirrorOf === undefined) return []
-  const knowsBasic = atLeast(version, '3') ? 'yes' : 'no'
+  const supportsBasicAuth = atLeast(version, '3') ? 'yes' : 'no'
   return [
     {
-      exec: { argv: ['sh', '-c', REQUIRE_UPSTREAM, 'runbook-mirror-require', mirrorOf.url, knowsBasic] },
+      exec: { argv: ['sh', '-c', REQUIRE_UPSTREAM, 'runbook-mirror-require', mirrorOf.url, supportsBasicAuth] },
       timeoutSeconds: 30,
     },
   ]
 }
 
-/** Ops that fetch the test image through a member that has just started. None if the mirror has no test image. */
+/** Returns operations that fetch the mirror's test image through a restarted member. Empty if no test image is configured. */
 export function pullThroughMirror(spec: RegistrySpec): readonly Op[] {
   const { mirrorOf, tokenServer, port } = spec
   if (mirrorOf?.testImage === undefined) return []
   const [repository = '', tag = 'latest'] = mirrorOf.testImage.split(':')
   const tester = testerOf(spec)
-  const words = [
+  const args = [
     ...[`${schemeOf(spec)}://127.0.0.1:${port}`, repository, tag],
     ...(tokenServer === undefined ? [] : [tokenServer.realm, tokenServer.service]),
   ]
   const stdin = tester ? login(tester.username, tester.password) : ''
-  return [{ exec: { argv: ['sh', '-c', PULL, 'runbook-mirror-pull', ...words], stdin }, timeoutSeconds: 180 }]
+  return [{ exec: { argv: ['sh', '-c', PULL, 'runbook-mirror-pull', ...args], stdin }, timeoutSeconds: 180 }]
 }
 
 /** On simulated hosts every upstream is reachable, uses tokens and has the test image. */

@@ -29,7 +29,7 @@ const find = finder(mirrorPages)
 const USES_TOKENS =
   /^https:\/\/([^/]+\.)?(docker\.io|ghcr\.io|quay\.io|gcr\.io|pkg\.dev|azurecr\.io|gitlab\.com)(:443)?$/i
 
-/** Findings about a mirror that logs in to its upstream. */
+/** Checks the settings of a mirror that logs in to its upstream registry. */
 export function mirrorRules({ mirrorOf, version, users, tokenServer }: RegistrySpec): readonly Finding[] {
   if (mirrorOf?.login === undefined) return []
   const { url, login, testImage } = mirrorOf

@@ -20,29 +20,29 @@ import {
   storeName,
 } from './state.ts'
 
-/** How the twin's registries answer. */
+/** Simulates the registry's scripts. */
 export const model: Model = (line, host, estate) => {
-  const [program, flag, , name, ...words] = line.argv
+  const [program, flag, , name, ...args] = line.argv
   if (program !== 'sh' || flag !== '-c' || !name?.startsWith('runbook-registry-')) return undefined
   const verb = name.slice('runbook-registry-'.length)
-  if (verb === 'install') return { tookMs: 12_000, finish: now => install(now, host, words[0] ?? '') }
-  if (verb === 'pull') return { tookMs: 12_000, finish: now => pull(now, host, words) }
-  if (verb === 'pulled') return pulled(estate, host, words[0] ?? '')
+  if (verb === 'install') return { tookMs: 12_000, finish: now => install(now, host, args[0] ?? '') }
+  if (verb === 'pull') return { tookMs: 12_000, finish: now => pull(now, host, args) }
+  if (verb === 'pulled') return pulled(estate, host, args[0] ?? '')
   if (verb === 'collect')
     return {
       tookMs: 90_000,
       finish: now => collect(now, host),
     }
-  if (verb === 'member') return member(estate, host, Number(words[0]))
+  if (verb === 'member') return member(estate, host, Number(args[0]))
   if (verb === 'settings') return settings(estate, host)
   if (verb === 'running') return runningSettings(estate, host, line.stdin ?? '')
-  if (verb === 'client') return client(estate, host, words)
-  const onHost = hostModel(verb, words, host, estate)
+  if (verb === 'client') return client(estate, host, args)
+  const onHost = hostModel(verb, args, host, estate)
   if (onHost) return onHost
-  if (verb === 'remove') return { tookMs: 2_000, finish: now => remove(now, host, words[0] ?? '') }
+  if (verb === 'remove') return { tookMs: 2_000, finish: now => remove(now, host, args[0] ?? '') }
   if (verb === 'start') return start(estate, host)
-  if (verb === 'users' || verb === 'set-users') return users(estate, host, verb, words, line.stdin ?? '')
-  if (verb === 'image' || verb === 'push') return image(estate, host, verb, words)
+  if (verb === 'users' || verb === 'set-users') return users(estate, host, verb, args, line.stdin ?? '')
+  if (verb === 'image' || verb === 'push') return image(estate, host, verb, args)
   return undefined
 }
 
@@ -55,12 +55,12 @@ function install(estate: Estate, host: string, version: string): Exit {
       '',
       `runbook: the package sources of this host have no ${UNIT} ${version}, but: ${offered}\n`,
     )
-  const isOther = os.packages[UNIT] !== offered
+  const isVersionChange = os.packages[UNIT] !== offered
   os.packages[UNIT] = offered
   os.packages['curl'] ??= '7.88.1-10'
   os.curl = true
   os.services[UNIT] ??= { active: false, enabled: true }
-  if (isOther && os.services[UNIT].active) keepRunning(estate, host)
+  if (isVersionChange && os.services[UNIT].active) keepRunning(estate, host)
   return exit(0, `Setting up ${UNIT} (${offered}) ...\n`)
 }
 
@@ -86,7 +86,7 @@ function fullVersion(version: string): string {
   return [...version.split('.'), '0', '0'].slice(0, 3).join('.')
 }
 
-/** Nobody's layers are not modelled: what counts is that nobody can push meanwhile. */
+/** Unreferenced layers are not simulated, so the collector never finds anything to delete. */
 function collect(estate: Estate, host: string): Exit {
   const config = runningOn(estate, host)?.[paths.config]
   if (config === undefined)
@@ -115,26 +115,26 @@ function start(estate: Estate, host: string): Exit {
 }
 
 function remove(estate: Estate, host: string, name: string): Exit {
-  const found = estate.hosts[host]
-  const unit = found?.files[paths.unit]?.content
-  if (!found || unit === undefined) return exit(0)
+  const simulatedHost = estate.hosts[host]
+  const unit = simulatedHost?.files[paths.unit]?.content
+  if (!simulatedHost || unit === undefined) return exit(0)
   if (!unit.startsWith(`# Written by runbook for ${name}. `))
     return exit(3, '', `runbook: the registry on this host is not that of ${name}, and stays as it is\n`)
   osOf(estate, host).services[UNIT] = { active: false, enabled: false }
-  found.files = Object.fromEntries(
-    Object.entries(found.files).filter(([path]) => !ownFiles.some(own => own === path)),
+  simulatedHost.files = Object.fromEntries(
+    Object.entries(simulatedHost.files).filter(([path]) => !ownFiles.some(ownPath => ownPath === path)),
   )
   return exit(0)
 }
 
 function member(estate: Estate, host: string, port: number): Exit {
   const running = runningOn(estate, host)
-  const now = filesNow(estate, host)
-  const program = osOf(estate, host).packages[UNIT]
-  const version = inImage(running) ?? program ?? inImage(now)
+  const currentFiles = filesNow(estate, host)
+  const packageVersion = osOf(estate, host).packages[UNIT]
+  const version = inImage(running) ?? packageVersion ?? inImage(currentFiles)
   if (version === undefined) return exit(3)
   const isLoaded =
-    running !== undefined && Object.entries(running).every(([path, content]) => now[path] === content)
+    running !== undefined && Object.entries(running).every(([path, content]) => currentFiles[path] === content)
   const isReadOnly = running?.[paths.config]?.includes('readonly: { enabled: true }') === true
   return exit(
     0,
@@ -151,7 +151,7 @@ function runningSettings(estate: Estate, host: string, secretLines: string): Exi
   return exit(0, `secret=${isSame ? 'same' : 'other'}\n${lines.join('')}`)
 }
 
-/** The version of the registry in a container; undefined: there is none. */
+/** Returns the registry version recorded for the container image, or undefined if there is no image. */
 function inImage(files: ReadFiles | undefined): string | undefined {
   return files?.[paths.image]?.trim().split(' ')[1]
 }
@@ -172,7 +172,7 @@ function settings(estate: Estate, host: string): Exit {
   )
 }
 
-/** In place of each password it keeps a mark of all. */
+/** Simulates writing or checking the htpasswd file. One digest of all names and passwords stands in for the bcrypt hashes. */
 function users(
   estate: Estate,
   host: string,
@@ -180,32 +180,32 @@ function users(
   [path = '', ...names]: readonly string[],
   stdin: string,
 ): Exit {
-  const mark = createHash('sha256')
+  const digest = createHash('sha256')
     .update(`${names.join(' ')}\n${stdin}`)
     .digest('hex')
-  const list = names.map(name => `${name}:${mark}\n`).join('')
+  const list = names.map(name => `${name}:${digest}\n`).join('')
   const files = estate.hosts[host]?.files ?? {}
   if (verb === 'set-users') {
     files[path] = { content: list, mode: '0600' }
     return exit(0)
   }
-  const now = files[path]
-  return exit(0, now === undefined ? 'none\n' : now.content === list ? 'same\n' : 'other\n')
+  const existing = files[path]
+  return exit(0, existing === undefined ? 'none\n' : existing.content === list ? 'same\n' : 'other\n')
 }
 
-/** Images are files of the store, by their digests. */
-function image(estate: Estate, host: string, verb: string, words: readonly string[]): Exit {
+/** Simulates pushing or reading a test image, stored as a file named by its digest. */
+function image(estate: Estate, host: string, verb: string, args: readonly string[]): Exit {
   const config = runningOn(estate, host)?.[paths.config]
-  const isUp = config !== undefined && [200, 401].includes(answerOf(estate, host, Number(words[0])))
+  const isUp = config !== undefined && [200, 401].includes(answerOf(estate, host, Number(args[0])))
   if (!isUp)
     return verb === 'image' ? exit(0, 'down\n') : exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1\n')
   const name = storeName(estate, host, config)
   const store = storeOf(estate, name)
-  if (verb === 'image') return exit(0, store.files[words[2] ?? ''] === undefined ? 'absent\n' : 'whole\n')
+  if (verb === 'image') return exit(0, store.files[args[2] ?? ''] === undefined ? 'absent\n' : 'whole\n')
   if (config.includes('readonly: { enabled: true }')) return exit(22, '', 'Method not allowed\n405\n')
   if (isFull(estate, name)) return exit(22, '', `${NO_SPACE}\n500\n`)
   const digest = `sha256:${createHash('sha256')
-    .update(words[5] ?? '')
+    .update(args[5] ?? '')
     .digest('hex')}`
   keepStore(estate, name, { ...store, files: { ...store.files, [digest]: 'image' } })
   return exit(0)

@@ -7,7 +7,7 @@ import { storeOf } from '../storage/state.ts'
 import { paths } from './paths.ts'
 import { isFull, NO_SPACE, runningOn, storeName } from './state.ts'
 
-/** Simulates the client of `status`. Its requests reach every member that any HAProxy has up, or without a HAProxy every running member. */
+/** Simulates the test push and pull of `status`. Requests reach every member that a HAProxy has up, or without HAProxy every running member. */
 export function client(
   estate: Estate,
   from: string,

@@ -7,7 +7,7 @@ import { mounted } from '../steps/mount.ts'
 import { nfsParts } from '../storage/target.ts'
 import { paths } from './paths.ts'
 
-/** The mount of the playbook's NFS export on a member; undefined for other kinds of storage. */
+/** Returns the source and the mount operations for the playbook's NFS export, or undefined for other kinds of storage. */
 export function nfsMount({ storage }: Topology, host: HostName) {
   const parts = storage.kind === 'nfs' ? nfsParts(storage.url) : undefined
   if (storage.kind !== 'nfs' || !parts) return undefined
@@ -16,7 +16,7 @@ export function nfsMount({ storage }: Topology, host: HostName) {
   return { source, change: mounted(host, { path: paths.shared, source, type: 'nfs', options }) }
 }
 
-/** The export that a member has mounted now, if that mount differs from the playbook's, be it only in its options. */
+/** Returns the export that a member has mounted, if its source or options differ from the playbook's. */
 export function outdatedExport(topology: Topology, facts: Facts, host: HostName): string | undefined {
   const [check] = nfsMount(topology, host)?.change.goal ?? []
   if (check === undefined || holds(check, facts)) return undefined

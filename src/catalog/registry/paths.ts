@@ -1,28 +1,28 @@
-/** Where the registry's files are on a host. Debian's package has its configuration there, too, and its unit by the same name. */
+/** Paths of the registry's files on a host. Debian's package uses the same configuration path and unit name. */
 export const paths = {
   config: '/etc/docker/registry/config.yml',
   users: '/etc/docker/registry/users',
-  /** What the configuration leaves out, so that a plan can show it: as environment variables. */
+  /** Secrets as environment variables, kept out of config.yml so that a plan can show that file. */
   secrets: '/etc/docker/registry/secrets.env',
   certificate: '/etc/docker/registry/cert.pem',
   key: '/etc/docker/registry/key.pem',
-  /** By what the tokens of a token server are verified. */
+  /** Certificates that verify the token server's tokens. */
   tokenCertificates: '/etc/docker/registry/token-certificates.pem',
   tokenKeys: '/etc/docker/registry/token-keys.json',
-  /** Of a registry in a container: the id of its image, and the version of the registry in it. */
+  /** Records the container image's ID and the registry version inside it. */
   image: '/etc/docker/registry/image',
-  /** Exists from before a member leaves the balancer until it has proved itself and is back. */
+  /** Marker file that exists from draining a member until the member is back in service. */
   unfinished: '/etc/docker/registry/restart-unfinished',
   unit: '/etc/systemd/system/docker-registry.service',
-  /** Copies of all these, as the running registry has read them. */
+  /** Folder with copies of the files that the running registry has loaded. */
   running: '/run/docker-registry',
-  /** Images of a registry that shares them with nobody. */
+  /** Image folder for local, unshared storage. */
   data: '/var/lib/docker-registry',
-  /** Where an NFS export is mounted: not on that folder, whose images it would hide. */
+  /** Mount point for an NFS export. It differs from `data`, so that the mount hides no local images. */
   shared: '/srv/docker-registry',
 } as const
 
-/** Those that runbook writes, the unit last: while it is there, others may be, too. */
+/** Files that runbook writes, in deletion order. The unit is last, since its presence marks an unfinished removal. */
 export const ownFiles = [
   paths.config,
   paths.secrets,
@@ -38,7 +38,7 @@ export const ownFiles = [
 
 export const UNIT = 'docker-registry'
 
-/** The copy that the running registry reads in place of a file. */
+/** Returns the path of the copy of a file that the running registry reads. */
 export function copyOf(path: string): string {
   return `${paths.running}/${path.slice(path.lastIndexOf('/') + 1)}`
 }

@@ -13,25 +13,25 @@ import { askRunning, storageLocation } from './running.ts'
 import { isRestartFinished, memberChecks } from './wanted.ts'
 
 /**
- * In the order in which members are handled, so that no working member is stopped while another one is out of service.
- * - done: as the playbook says, and in service.
- * - out: serves no clients: new, stopped, drained, or left in the middle of a restart.
- * - serving: in service, and has to be restarted for a change.
- * - unknown: could not be asked.
+ * Member states, in the order in which members are updated, so that no working member is stopped while another one is out of service.
+ * - done: up to date and in service.
+ * - out: serves no clients, because it is new, stopped, drained or half restarted.
+ * - serving: in service, but needs a restart.
+ * - unknown: did not answer.
  */
 const STATES = ['done', 'out', 'serving', 'unknown'] as const
 
 export interface MemberState {
   readonly host: HostName
   readonly state: (typeof STATES)[number]
-  /** Absent: the playbook's port and scheme. */
+  /** The port and scheme still in use, if they differ from the playbook's. */
   readonly oldEndpoint?: Endpoint
-  /** Absent: the playbook's storage. */
+  /** The storage location still in use, if it differs from the playbook's. */
   readonly oldStorage?: string
   readonly hasOldSecret: boolean
 }
 
-/** The members in the order of a rolling change. */
+/** Returns the members in the order in which a rolling change restarts them. */
 export function rolloutOrder(topology: Topology, spec: RegistrySpec, facts: Facts): readonly MemberState[] {
   return spec.hosts
     .map(host => memberState(topology, spec, facts, host))
@@ -39,14 +39,14 @@ export function rolloutOrder(topology: Topology, spec: RegistrySpec, facts: Fact
 }
 
 function memberState(topology: Topology, spec: RegistrySpec, facts: Facts, host: HostName): MemberState {
-  const seen = answerTo(askMember(spec, host), facts)
-  if (seen === undefined) {
+  const member = answerTo(askMember(spec, host), facts)
+  if (member === undefined) {
     const port = haproxies(topology, facts).find(Boolean)?.endpoints?.['registry']?.[host]?.port ?? spec.port
     const oldEndpoint = { port, scheme: schemeOf(spec) }
     return { host, state: 'unknown', hasOldSecret: false, ...(port !== spec.port && { oldEndpoint }) }
   }
   const running = answerTo(askRunning(spec, host), facts)
-  const isElsewhere = !!running && (running.port !== spec.port || running.scheme !== schemeOf(spec))
+  const hasOldEndpoint = !!running && (running.port !== spec.port || running.scheme !== schemeOf(spec))
   const oldExport = outdatedExport(topology, facts, host)
   const oldStorage =
     running && running.storage !== wantedStorage(topology, spec)
@@ -56,14 +56,14 @@ function memberState(topology: Topology, spec: RegistrySpec, facts: Facts, host:
         : oldExport
   const allHold = (checks: readonly Check[]): boolean => checks.every(check => holds(check, facts))
   const isServing =
-    (seen?.serves === true || isElsewhere) &&
+    (member?.serves === true || hasOldEndpoint) &&
     allHold([isRestartFinished(host), ...isInService(topology, facts, host, ['registry'])])
   const isDone = oldExport === undefined && allHold(memberChecks(topology, spec, host))
   return {
     host,
     state: isServing ? (isDone ? 'done' : 'serving') : 'out',
     hasOldSecret: running?.sameSecret === false,
-    ...(isElsewhere && { oldEndpoint: { port: running.port, scheme: running.scheme } }),
+    ...(hasOldEndpoint && { oldEndpoint: { port: running.port, scheme: running.scheme } }),
     ...(oldStorage !== undefined && { oldStorage }),
   }
 }
@@ -79,7 +79,7 @@ function haproxies({ loadBalancer }: Topology, facts: Facts) {
   return hosts.map(on => answerTo(askHaproxy(on), facts))
 }
 
-/** True if requests of one client must not be spread over this member and a member that is as the playbook says. */
+/** True if this member cannot share clients with an updated member, because its secret, storage or scheme differs. */
 export function isIncompatible(spec: RegistrySpec, member: MemberState): boolean {
   const { hasOldSecret, oldStorage, oldEndpoint } = member
   return (
@@ -87,7 +87,7 @@ export function isIncompatible(spec: RegistrySpec, member: MemberState): boolean
   )
 }
 
-/** True if a member is out of service because it is outdated, or because its restart broke off. */
+/** True if a member is out of service because it is outdated or its restart was interrupted. */
 export function isChangeUnfinished(topology: Topology, facts: Facts): boolean {
   const { registry: spec } = topology
   if (!spec) return false
@@ -99,9 +99,9 @@ export function isChangeUnfinished(topology: Topology, facts: Facts): boolean {
 }
 
 /**
- * The balancers' part in the restart of one member. Later members keep their old port until their turn. Those that are incompatible, or that
- * are switched off and will come back outdated, lose their clients as soon as a changed member serves.
- * @param order from `rolloutOrder`; empty where all members are known to be alike
+ * Plans the balancer operations for one member's restart. Later members keep their old port until their turn. Members that are incompatible,
+ * or switched off and outdated, are drained as soon as an updated member serves.
+ * @param order the result of `rolloutOrder`; empty if all members have the same settings
  */
 export function balancerOpsFor(
   topology: Topology,
@@ -110,26 +110,26 @@ export function balancerOpsFor(
   order: readonly MemberState[],
   host: HostName,
 ): BalancerOps {
-  const seen = haproxies(topology, facts).map(haproxy => haproxy?.servers['registry'] ?? {})
+  const balancerViews = haproxies(topology, facts).map(haproxy => haproxy?.servers['registry'] ?? {})
   const isNew = ({ host: name }: MemberState): boolean =>
-    !answerTo(askMember(spec, name), facts) && seen.every(servers => servers[name] === undefined)
+    !answerTo(askMember(spec, name), facts) && balancerViews.every(servers => servers[name] === undefined)
   const isOff = ({ host: name, state }: MemberState): boolean =>
     state === 'unknown' &&
-    seen.some(servers => servers[name] === 'down') &&
-    seen.every(servers => servers[name] !== 'up')
+    balancerViews.some(servers => servers[name] === 'down') &&
+    balancerViews.every(servers => servers[name] !== 'up')
   const isChange = order.some(member => member.state === 'serving')
-  /** The pool when the first `count` members have had their turn. */
+  /** Returns the pool after the first `count` members have been restarted. */
   const poolAfter = (count: number): PoolState | undefined => {
     const waiting = order.slice(count)
-    const endpoints = new Map(waiting.flatMap(one => (one.oldEndpoint ? [[one.host, one.oldEndpoint]] : [])))
+    const endpoints = new Map(waiting.flatMap(member => (member.oldEndpoint ? [[member.host, member.oldEndpoint]] : [])))
     const [pool] = registryPools(topology, endpoints)
-    const absent = waiting.filter(one => one.state === 'out' && isNew(one)).map(one => one.host)
+    const absent = waiting.filter(member => member.state === 'out' && isNew(member)).map(member => member.host)
     const isSwitched = order.slice(0, count).some(({ state }) => state !== 'done')
-    const drained = waiting.filter(one => isIncompatible(spec, one) || (isChange && isOff(one)))
+    const drained = waiting.filter(member => isIncompatible(spec, member) || (isChange && isOff(member)))
     return (
       pool && {
         pool: { ...pool, servers: pool.servers.filter(server => !absent.includes(server.host)) },
-        drained: isSwitched ? drained.map(one => one.host) : [],
+        drained: isSwitched ? drained.map(member => member.host) : [],
       }
     )
   }
@@ -138,7 +138,7 @@ export function balancerOpsFor(
   return before && after ? balancerOps(topology, facts, { host, before, after }) : NO_OPS
 }
 
-/** Checks that another member carries the clients while `host` is restarted. Empty where no other member can. */
+/** Returns checks that another member serves clients while `host` restarts. Empty if no other member can. */
 export function isCovered(
   topology: Topology,
   spec: RegistrySpec,

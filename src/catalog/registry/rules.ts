@@ -80,7 +80,7 @@ export const pages: readonly RulePage[] = [
 
 const find = finder(pages)
 
-/** What can be said about the open registry from the playbook alone. */
+/** Checks the open registry's settings in the playbook, without contacting hosts. */
 export function rules(topology: Topology): readonly Finding[] {
   const { registry } = topology
   if (registry === undefined) return []
@@ -148,13 +148,13 @@ function urlRules({ loadBalancer }: Topology, { externalUrl }: RegistrySpec): re
   const front = loadBalancer?.registry
   if (front === undefined) return []
   const { hostname, port, protocol } = new URL(externalUrl)
-  const asked = Number(port === '' ? (protocol === 'https:' ? 443 : 80) : port)
-  if (front.name.toLowerCase() === hostname.replace(/^\[|\]$/g, '') && front.port === asked) return []
+  const urlPort = Number(port === '' ? (protocol === 'https:' ? 443 : 80) : port)
+  if (front.name.toLowerCase() === hostname.replace(/^\[|\]$/g, '') && front.port === urlPort) return []
   return [
     find(
       'RB1006',
       ['registry', 'externalUrl'],
-      `the external URL leads to ${hostname} port ${asked}, the balancer is ${front.name} port ${front.port}`,
+      `the external URL leads to ${hostname} port ${urlPort}, the balancer is ${front.name} port ${front.port}`,
       "delete 'externalUrl', or write the balancer's name and port",
     ),
   ]

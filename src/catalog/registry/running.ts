@@ -8,15 +8,15 @@ import { copyOf, paths } from './paths.ts'
 export type RunningSettings = {
   readonly port: number
   readonly scheme: 'http' | 'https'
-  /** It signs uploads with the playbook's secret. */
+  /** True if the member signs uploads with the playbook's secret. */
   readonly sameSecret: boolean
-  /** Folder, bucket or container of its images, as `storageLocation` spells it. */
+  /** The folder, bucket or container with the images, as formatted by `storageLocation`. */
   readonly storage: string
 }
 
 const LOCATION_KEYS = 'bucket|container|rootdirectory'
 
-/** Read-only. Standard input: the lines that the secret may stand in. Exit 3: no registry of runbook's runs. */
+/** Prints the running registry's port, TLS and storage settings, and whether its secret matches a line on standard input. Exit 3: not running. */
 export const runningScript = `config=${copyOf(paths.config)}
 [ ! -d ${paths.running} ] || [ -x ${paths.running} ] || exit 1
 [ -e "$config" ] || exit 3
@@ -46,7 +46,10 @@ export const running: Fact<RunningSettings> = {
   },
 }
 
-/** The secret as a variable, as a variable of versions that quoted it only once, and in the configuration of a container. */
+/**
+ * Returns the lines in which the secret may appear: the environment variable in its current and older quoting, and the container's config
+ * line.
+ */
 function secretLines(secret: RegistrySpec['secret']): Value {
   const quoted = { json: secret }
   return {
@@ -58,7 +61,10 @@ function secretLines(secret: RegistrySpec['secret']): Value {
   }
 }
 
-/** Where a configuration keeps its images: 'bucket "images", rootdirectory "a"'. An endpoint is left out, since one store may have many names. */
+/**
+ * Extracts the storage location from a configuration, such as 'bucket "images", rootdirectory "a"'. Omits the endpoint, since one store may
+ * have several names.
+ */
 export function storageLocation(config: string): string {
   return [...config.matchAll(new RegExp(`^ {4}(${LOCATION_KEYS}): "(.*?)/*"$`, 'gm'))]
     .map(([, key = '', value = '']) => `${key} "${value}"`)

@@ -3,11 +3,10 @@ import type { Op, Value } from '../../plan/step.ts'
 import { APT } from '../os/apt.ts'
 import { copyOf, ownFiles, paths, UNIT } from './paths.ts'
 
-/** Shell texts for the registry, each named by the word that follows it in argv. */
 
 const folder = dirname(paths.config)
 
-/** The op that runs one of these scripts under the name `runbook-registry-NAME`. */
+/** Builds an operation that runs a shell script with `runbook-registry-NAME` as its `$0`. */
 export function scriptOp(
   script: string,
   name: string,
@@ -19,8 +18,8 @@ export function scriptOp(
 }
 
 /**
- * Words: VERSION. Installs or upgrades to the newest package whose version begins with these components. The package would start the registry
- * at once, with a configuration of its own: a new one is kept from that.
+ * Installs the newest registry package whose version starts with VERSION. Masks the service during a first installation, since the package
+ * would otherwise start it with the default configuration.
  */
 export const installScript = `set -u
 version=$1
@@ -45,8 +44,8 @@ code=$?
 exit "$code"`
 
 /**
- * Words: IMAGE VERSION HASHES. Has the image here, with a registry of this version; one that was loaded by hand will do. Its version is kept with
- * its id, so that asking for it starts no container. HASHES 'yes': passwords of users are hashed on this host.
+ * Pulls IMAGE unless it is present with registry VERSION. Records the image ID and version, so that later queries start no container.
+ * Arguments: IMAGE VERSION HASHES. With HASHES 'yes', also checks that the host can compute bcrypt hashes.
  */
 export const pullScript = `set -u
 image=$1 version=$2
@@ -66,7 +65,7 @@ if ! look; then
 fi
 mkdir -p ${folder} && echo "$id $found" >${paths.image}.new && mv -f ${paths.image}.new ${paths.image}`
 
-/** Read-only. Words: IMAGE. The version of the registry in it. Exit 3: it is not here, or nobody has looked into it yet. */
+/** Prints the recorded registry version of IMAGE. Exit 3: the image is missing or its version has not been recorded. */
 export const pulledScript = `command -v docker >/dev/null || exit 3
 said=$(docker image inspect --format '{{.Id}}' "$1" 2>&1) || { case $said in *'No such image'*) exit 3 ;; *) exit 1 ;; esac; }
 [ -e ${paths.image} ] || exit 3
@@ -75,8 +74,8 @@ read -r id version <${paths.image} || exit 1
 echo "$version"`
 
 /**
- * Read-only. Words: PORT SCHEME. Exit 3: there is no registry, neither as a program nor in a container. \`loaded\`: the running registry has read
- * the files as they are now. \`code\` is 0 where nothing answers.
+ * Prints the registry's version, whether it has loaded its current files, whether it is read-only, and the HTTP status of /v2/ (0 without an
+ * answer). Arguments: PORT SCHEME. Exit 3: no registry is installed.
  */
 export const memberScript = `set -u
 run=${paths.running}
@@ -101,7 +100,7 @@ command -v curl >/dev/null || exit 1
 code=$(curl -sS -k -o /dev/null --max-time 10 -w '%{http_code}' "$2://127.0.0.1:$1/v2/" 2>/dev/null) || code=0
 echo "code=$code"`
 
-/** Words: FOLDER UID. The registry, which runs as that user, can write there; what others have stored is not given away. */
+/** Makes FOLDER writable for the registry's user UID. Fails instead of changing the owner of existing images. */
 export const folderScript = `set -u
 folder=$1 uid=$2
 [ -d "$folder" ] || install -d -m 0755 "$folder" || exit
@@ -117,7 +116,7 @@ chown "$uid:$uid" "$folder" && can "$folder" && exit
 echo "runbook: user $uid cannot write to $folder" >&2
 exit 1`
 
-/** Arguments: FOLDER UID. Fails on a full or read-only storage, before the member leaves the balancer for a restart that could not be proved. */
+/** Writes a test file to FOLDER as user UID, so that full or read-only storage is detected before the member is drained. */
 export const canStoreScript = `exec setpriv --reuid="$2" --regid="$2" --clear-groups sh -c '
 cd "$1/docker/registry/v2/repositories" 2>/dev/null || cd "$1" || exit
 file=.runbook-write-test.$(uname -n)
@@ -126,7 +125,10 @@ dd if=/dev/zero of="$file" bs=4096 count=16 conv=fsync status=none' sh "$1"`
 
 export const beginRestartScript = `mkdir -p ${folder} && : >${paths.unfinished}`
 
-/** A unit that crashes and is restarted again and again looks active now and then. `restart` resets the counter [systemd 235, NRestarts]. */
+/**
+ * Fails if the registry has crashed since its restart; otherwise clears the restart marker. Uses systemd's NRestarts (235 and later), since a
+ * crashing unit looks active at times.
+ */
 export const finishRestartScript = `restarts=$(systemctl show --property=NRestarts ${UNIT}.service | sed -n 's/^NRestarts=//p')
 if [ "\${restarts:-0}" != 0 ]; then
   echo "runbook: the registry has crashed $restarts times since it was started; journalctl -u ${UNIT} says why" >&2
@@ -134,14 +136,14 @@ if [ "\${restarts:-0}" != 0 ]; then
 fi
 rm -f ${paths.unfinished}`
 
-/** NFS takes other options, or another export, only by a new mount. */
+/** Stops the registry and unmounts its storage, since NFS options or exports change only with a new mount. */
 export const unmountScript = `if systemctl is-active --quiet ${UNIT}.service; then systemctl stop ${UNIT}.service || exit; fi
 ! grep -q ' ${paths.shared} ' /proc/self/mounts || umount ${paths.shared}`
 
-/** Reads unit files anew, and the registry its configuration. Open transfers get their time to end (\`draintimeout\`). */
+/** Reloads systemd's unit files and restarts the registry. Open transfers get `draintimeout` to finish. */
 export const startScript = `systemctl daemon-reload && systemctl enable --quiet ${UNIT}.service && systemctl restart ${UNIT}.service`
 
-/** Words: FILE NAME…; standard input: their passwords, a line each. Read-only: do exactly these users have these passwords? */
+/** Checks that the htpasswd FILE has exactly these users and passwords. Arguments: FILE NAME…; standard input: one password per line. */
 export const usersScript = `exec perl -e '
 my ($file, @names) = @ARGV;
 chomp(my @given = <STDIN>);
@@ -158,8 +160,8 @@ print $same ? "same\\n" : "other\\n";
 ' "$@"`
 
 /**
- * Words: FILE NAME…; standard input: their passwords, a line each. Writes them as the registry reads them: bcrypt, and nothing else. With
- * as few rounds as htpasswd takes, since the registry computes one for every request.
+ * Writes the htpasswd FILE with bcrypt hashes. Arguments: FILE NAME…; standard input: one password per line. The cost is htpasswd's low
+ * default, since the registry computes a hash for every request.
  */
 export const setUsersScript = `exec perl -e '
 use strict;
@@ -180,7 +182,7 @@ for my $name (@names) {
 close($out) && rename("$file.new", $file) or die "$file: $!\\n";
 ' "$@"`
 
-/** Read-only. Arguments: NAME. Whether this host has a registry that runbook has set up for NAME: 'yes' or 'no'. */
+/** Prints 'yes' if runbook set up this host's registry for the playbook NAME, otherwise 'no'. */
 export const belongsScript = `[ -e ${paths.unit} ] || { echo no; exit; }
 read -r first <${paths.unit} || exit
 case $first in "# Written by runbook for $1. "*) echo yes ;; *) echo no ;; esac`
@@ -191,22 +193,22 @@ login=$(cat)
 call() { printf '%s\\n' "$login" | curl -sS -k --max-time 60 --config - "$@"; }`
 
 /**
- * The same with a token in place of the login. The password goes where the playbook says, and only if the registry sends its clients there.
- * @param realm as a word of the script, as is `service`
- * @param lost what is done where it sends them elsewhere, or does not answer
+ * Returns shell code that exchanges the login for a bearer token. The password is sent only if the registry names the playbook's token server.
+ * @param realm a shell expression, as is `service`
+ * @param onMismatch shell code to run if the registry names another token server or does not answer
  */
-const tokenRequest = (realm: string, service: string, lost: string): string => `${request}
-asked=$(curl -sS -k --max-time 60 -o /dev/null -D - "$own/v2/") || ${lost}
-case $asked in *"Bearer realm=\\"${realm}\\""*) ;; *) ${lost} ;; esac
+const tokenRequest = (realm: string, service: string, onMismatch: string): string => `${request}
+asked=$(curl -sS -k --max-time 60 -o /dev/null -D - "$own/v2/") || ${onMismatch}
+case $asked in *"Bearer realm=\\"${realm}\\""*) ;; *) ${onMismatch} ;; esac
 said=$(printf '%s\\n' "$login" | curl -sS --fail --max-time 60 --config - --get --data-urlencode "service=${service}" \\
   --data-urlencode scope=repository:runbook/check:pull,push "${realm}") || { echo "runbook: no token from ${realm}" >&2; exit 1; }
 token=$(printf %s "$said" | tr -d '\\n' | sed -n 's/.*"\\(access_\\)\\{0,1\\}token" *: *"\\([^"]*\\)".*/\\2/p')
 login="header = \\"Authorization: Bearer $token\\""`
 
 const readWith = (
-  asking: string,
+  prelude: string,
 ): string => `command -v docker-registry >/dev/null || [ -e ${paths.image} ] || { echo down; exit; }
-${asking}
+${prelude}
 for part in "manifests/$3" "blobs/$4"; do
   said=$(call -L -H 'Accept: application/vnd.docker.distribution.manifest.v2+json' -w '\\n%{http_code}' "$own$base/$part" 2>/dev/null) || { echo down; exit; }
   case \${said##*
@@ -221,15 +223,15 @@ done
 echo whole`
 
 /**
- * Read-only. Words: PORT SCHEME MANIFEST CONFIG (digests); standard input: curl configuration with the login. Says \`whole\` where this member
- * gives both, else \`absent\`, \`broken\` or \`down\`.
+ * Fetches a manifest and its config blob and verifies their digests. Prints `whole`, `absent`, `broken` or `down`.
+ * Arguments: PORT SCHEME MANIFEST-DIGEST CONFIG-DIGEST; standard input: curl configuration with the login.
  */
 export const readScript = readWith(request)
 
-/** The same where a token server gives access. Words besides: REALM SERVICE. */
+/** Like `readScript`, but logs in through a token server. Extra arguments: REALM SERVICE. */
 export const readByTokenScript = readWith(tokenRequest('$5', '$6', '{ echo down; exit; }'))
 
-const pushWith = (asking: string): string => `${asking}
+const pushWith = (prelude: string): string => `${prelude}
 made() {
   want=$1; shift
   said=$(call -w '\\n%{http_code}' "$@") || exit
@@ -242,10 +244,13 @@ case $at in http*://*) at=/\${at#*://*/} ;; esac
 made 201 -X PUT -H 'Content-Type: application/octet-stream' --data-binary "$4" "$own$at&digest=$5"
 made 201 -X PUT -H 'Content-Type: application/vnd.docker.distribution.manifest.v2+json' --data-binary "$6" "$own$base/manifests/$3"`
 
-/** Words: PORT SCHEME TAG CONFIG CONFIG-DIGEST MANIFEST; standard input: curl configuration with the login. Pushes through this member. */
+/**
+ * Pushes a test image through this member. Arguments: PORT SCHEME TAG CONFIG CONFIG-DIGEST MANIFEST; standard input: curl configuration with
+ * the login.
+ */
 export const pushScript = pushWith(request)
 
-/** The same where a token server gives access. Words besides: REALM SERVICE. */
+/** Like `pushScript`, but logs in through a token server. Extra arguments: REALM SERVICE. */
 export const pushByTokenScript = pushWith(
   tokenRequest('$7', '$8', '{ echo "runbook: the registry does not send its clients to $7" >&2; exit 22; }'),
 )
@@ -259,19 +264,19 @@ if [ "$code" = 0 ]; then grep 'eligible for deletion$' "$said"; else tail -n 20 
 exit "$code"`
 
 /**
- * Words: UID. Deletes what no manifest names, as the registry's own user and with its secrets. Untagged manifests stay: the collector of 2.x would
- * take those that a list for several platforms names.
+ * Runs garbage collection as the registry's user UID. Untagged manifests are kept, since the collector of 2.x would also delete those that a
+ * multi-platform image references.
  */
 export const collectScript =
   collectBy(`systemd-run --quiet --wait --pipe --uid="$1" --gid="$1" --property=EnvironmentFile=${paths.secrets} \\
   docker-registry garbage-collect ${copyOf(paths.config)}`)
 
-/** The same in a container. Words: the command. */
+/** Runs garbage collection in a container. Arguments: the complete `docker run` command. */
 export const collectInContainerScript = collectBy('"$@"')
 
 /**
- * Word: NAME. Stops the registry for good. One that is not NAME's stays as it is. The unit goes last, so a run that was cut off is seen to be
- * unfinished; the one of Debian's package then counts again.
+ * Disables the registry and deletes its files, unless it belongs to a playbook other than NAME. The unit file is deleted last, so that an
+ * interrupted run is recognized as unfinished.
  */
 export const removeScript = `[ -e ${paths.unit} ] || exit 0
 read -r first <${paths.unit}

@@ -5,31 +5,31 @@ import type { HostName, Json } from '../../plan/step.ts'
 import { fieldsOf, isObject, member } from '../os/text.ts'
 import { paths, UNIT } from './paths.ts'
 
-/** How a registry is set up, whoever did it. Nothing of it is secret. */
+/** The settings of an existing registry, without secrets. */
 export type SeenRegistry = {
   readonly version: string
   readonly port: number
   readonly uid: number
   readonly tls: boolean
-  /** Who may log in; null: anybody, or not by a list of users. */
+  /** User names from the htpasswd file; null if the registry has none. */
   readonly users: readonly string[] | null
   readonly driver: string
-  /** Of the storage: its parameters that are no secrets. */
+  /** The storage driver's parameters, without secrets. */
   readonly storage: { readonly [name: string]: Json }
   readonly mirrorOf: { readonly url: string; readonly username: string | null } | null
   /** `http.host`: the URL that clients use. */
   readonly externalUrl?: string
-  /** `storage.redirect`: clients fetch layers from the object store. Absent for a file system. */
+  /** True if clients fetch layers directly from the object store. Absent for file system storage. */
   readonly redirect?: boolean
   /** `http.prefix`: the path in front of /v2/. */
   readonly prefix?: string
-  /** Absent: it runs as a program. */
+  /** The container image. Absent if the registry is installed as a package. */
   readonly image?: string
   readonly tokenServer?: {
     readonly realm: string
     readonly service: string
     readonly issuer: string
-    /** It verifies tokens by certificates, by keys, or by both. */
+    /** True if tokens are verified with a certificate bundle; `keys` is the same for a JWKS file. */
     readonly certificates: boolean
     readonly keys: boolean
   }
@@ -56,7 +56,7 @@ printf '\\n%s\\n' "$config"`
 
 let yaml: Pick<typeof Yaml, 'parse'> | undefined
 
-/** To be awaited before this is asked. Only adopting asks it, and every command loads this file. */
+/** Loads the YAML parser, and must be awaited before `registry.settings` is queried. Loaded lazily, since only `adopt` needs the parser here. */
 export async function loadSettingsReader(): Promise<void> {
   yaml ??= (await import('yaml')).default
 }
@@ -70,10 +70,10 @@ export const settings: Fact<SeenRegistry> = {
   probe: () => ({ argv: ['sh', '-c', LOOK, 'runbook-registry-settings'] }),
   parse({ code, stdout }) {
     if (code === 3) return null
-    const at = stdout.indexOf('\n\n')
-    const seen = fieldsOf(stdout.slice(0, at))
-    const version = /^\d+(\.\d+)*/.exec(seen.get('version')?.replace(/^v/, '') ?? '')?.[0]
-    const config = code === 0 && at > 0 ? configOf(stdout.slice(at)) : undefined
+    const configStart = stdout.indexOf('\n\n')
+    const fields = fieldsOf(stdout.slice(0, configStart))
+    const version = /^\d+(\.\d+)*/.exec(fields.get('version')?.replace(/^v/, '') ?? '')?.[0]
+    const config = code === 0 && configStart > 0 ? configOf(stdout.slice(configStart)) : undefined
     const [driver, parameters] =
       Object.entries(objectIn(config, 'storage')).find(([name]) => !NOT_DRIVERS.includes(name)) ?? []
     const port = Number(/:(\d+)$/.exec(textIn(objectIn(config, 'http'), 'addr'))?.[1] ?? 5000)
@@ -81,14 +81,14 @@ export const settings: Fact<SeenRegistry> = {
     const proxy = objectIn(config, 'proxy')
     const externalUrl = textIn(objectIn(config, 'http'), 'host')
     const prefix = textIn(objectIn(config, 'http'), 'prefix')
-    const image = seen.get('image')
+    const image = fields.get('image')
     const tokens = objectIn(objectIn(config, 'auth'), 'token')
     return {
       version,
       port,
-      uid: Number(seen.get('uid') ?? 0),
+      uid: Number(fields.get('uid') ?? 0),
       tls: textIn(objectIn(objectIn(config, 'http'), 'tls'), 'certificate') !== '',
-      users: seen.get('users')?.trim().split(' ').filter(Boolean) ?? null,
+      users: fields.get('users')?.trim().split(' ').filter(Boolean) ?? null,
       driver,
       storage: Object.fromEntries(
         Object.entries(isObject(parameters) ? parameters : {}).filter(([name]) => !isSecretName(name)),
@@ -116,7 +116,7 @@ export const settings: Fact<SeenRegistry> = {
   },
 }
 
-/** What stands beside the driver under `storage`. */
+/** Keys under `storage` in config.yml that do not name a driver. */
 const NOT_DRIVERS = ['cache', 'delete', 'maintenance', 'redirect', 'tag']
 
 function configOf(text: string): Json | undefined {

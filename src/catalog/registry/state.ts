@@ -5,10 +5,9 @@ import { pretended } from '../steps/pretend.ts'
 import { storageHost, storeOf } from '../storage/state.ts'
 import { ownFiles, paths, UNIT } from './paths.ts'
 
-/** What the twin keeps of a member, at `estate.hosts[h].state.registry`: the files by their paths, as the running registry has read them. */
+/** File contents by path, as a simulated registry loaded them at its start. Stored in `estate.hosts[h].state.registry`. */
 export type ReadFiles = { readonly [path: string]: string }
 
-/** The files of a host as they are now. */
 export function filesNow(estate: Estate, host: string): ReadFiles {
   const files = estate.hosts[host]?.files ?? {}
   return Object.fromEntries(
@@ -16,38 +15,38 @@ export function filesNow(estate: Estate, host: string): ReadFiles {
   )
 }
 
-/** Undefined: it does not run. */
+/** Returns the files that a simulated registry has loaded, or undefined if it is not running. */
 export function runningOn(estate: Estate, host: string): ReadFiles | undefined {
-  const found = estate.hosts[host]
-  if (found?.up !== true || osOf(estate, host).services[UNIT]?.active !== true) return undefined
-  const read = found.state['registry'] as ReadFiles | undefined
-  return read?.[paths.image] !== undefined && !engineIsUp(estate, host) ? undefined : read
+  const simulatedHost = estate.hosts[host]
+  if (simulatedHost?.up !== true || osOf(estate, host).services[UNIT]?.active !== true) return undefined
+  const loaded = simulatedHost.state['registry'] as ReadFiles | undefined
+  return loaded?.[paths.image] !== undefined && !engineIsUp(estate, host) ? undefined : loaded
 }
 
-/** It reads the files that its unit names. */
+/** Simulates a start of the registry, which loads the files that its unit names. */
 export function keepRunning(estate: Estate, host: string): void {
-  const found = estate.hosts[host]
-  const unit = found?.files[paths.unit]?.content
-  const read = Object.entries(filesNow(estate, host)).filter(([path]) => unit?.includes(path) !== false)
-  if (found) found.state['registry'] = Object.fromEntries(read)
+  const simulatedHost = estate.hosts[host]
+  const unit = simulatedHost?.files[paths.unit]?.content
+  const loaded = Object.entries(filesNow(estate, host)).filter(([path]) => unit?.includes(path) !== false)
+  if (simulatedHost) simulatedHost.state['registry'] = Object.fromEntries(loaded)
 }
 
-/** The name by which the storage's model knows what a configuration leads to from this host. */
+/** Returns the name of the simulated store that a registry configuration points to on this host. */
 export function storeName(estate: Estate, host: string, config: string): string {
   const root = /filesystem:\n {4}rootdirectory: "([^"]*)"/.exec(config)?.[1]
-  const own = storageHost(estate, host).ownDisk ? `@${host}` : ''
-  if (root === undefined) return (/^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? '') + own
+  const hostSuffix = storageHost(estate, host).ownDisk ? `@${host}` : ''
+  if (root === undefined) return (/^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? '') + hostSuffix
   const source = pretended(estate, host).mounts[root]?.source
-  if (source !== undefined) return `nfs://${source.replace(':', '')}${own}`
-  return root === paths.data ? `path:${root}@${host}` : `path:${root}${own}`
+  if (source !== undefined) return `nfs://${source.replace(':', '')}${hostSuffix}`
+  return root === paths.data ? `path:${root}@${host}` : `path:${root}${hostSuffix}`
 }
 
-/** The same of a folder of the host. */
+/** Returns the name of the simulated store behind a folder of the host. */
 export function storeAt(estate: Estate, host: string, folder: string): string {
   return storeName(estate, host, `filesystem:\n    rootdirectory: "${folder}"\n`)
 }
 
-/** What it answers to a request for /v2/; 0: nothing. */
+/** Returns the HTTP status of a request for /v2/, or 0 if nothing listens on the port. */
 export function answerOf(estate: Estate, host: string, port: number): number {
   const config = runningOn(estate, host)?.[paths.config]
   if (config === undefined || !config.includes(`\n  addr: ':${port}'\n`)) return 0

@@ -9,7 +9,7 @@ import { askMember, schemeOf } from './facts.ts'
 import { askRunning } from './running.ts'
 import { isRestartFinished } from './wanted.ts'
 
-/** One row for each member, then what clients get. */
+/** Returns a status row for each member, followed by the results of a test push and pull. */
 export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { registry } = topology
   if (!registry) return []
@@ -18,11 +18,11 @@ export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
 
 function memberRow(spec: RegistrySpec, facts: Facts, host: HostName): StatusRow {
   const row = { item: 'registry', host }
-  const seen = answerTo(askMember(spec, host), facts)
-  if (seen === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
-  if (seen === null) return { ...row, state: 'absent', detail: 'not installed' }
-  const { version, serves, code, readOnly, loaded } = seen
-  const degraded = (why: string): StatusRow => ({ ...row, state: 'degraded', detail: `${version}: ${why}` })
+  const member = answerTo(askMember(spec, host), facts)
+  if (member === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
+  if (member === null) return { ...row, state: 'absent', detail: 'not installed' }
+  const { version, serves, code, readOnly, loaded } = member
+  const degraded = (reason: string): StatusRow => ({ ...row, state: 'degraded', detail: `${version}: ${reason}` })
   const running = answerTo(askRunning(spec, host), facts)
   if (running && (running.port !== spec.port || running.scheme !== schemeOf(spec)))
     return degraded(
@@ -36,17 +36,17 @@ function memberRow(spec: RegistrySpec, facts: Facts, host: HostName): StatusRow 
   return { ...row, state: 'ok', detail: version }
 }
 
-/** Healthy means that every member is well, and that a client can push and pull. */
+/** Summarizes the registry's health. Healthy means that all members are fine and a client can push and pull. */
 export function health(topology: Topology, facts: Facts): ProductHealth {
   const { registry } = topology
   if (!registry) throw new Error('the playbook wants no registry')
-  const seen = registry.hosts.map(host => answerTo(askMember(registry, host), facts))
-  const versions = [...new Set(seen.flatMap(one => (one ? [one.version] : [])))].sort(compareVersions)
+  const members = registry.hosts.map(host => answerTo(askMember(registry, host), facts))
+  const versions = [...new Set(members.flatMap(member => (member ? [member.version] : [])))].sort(compareVersions)
   const common = { product: 'registry', versions, wanted: registry.version }
   const rows = status(topology, facts)
-  const all = (state: StatusRow['state']): boolean => rows.every(row => row.state === state)
-  if (all('ok')) return { ...common, state: 'healthy', verdict: ['healthy'] }
-  if (all('absent')) return { ...common, state: 'absent', verdict: ['not installed'] }
+  const allRowsAre = (state: StatusRow['state']): boolean => rows.every(row => row.state === state)
+  if (allRowsAre('ok')) return { ...common, state: 'healthy', verdict: ['healthy'] }
+  if (allRowsAre('absent')) return { ...common, state: 'absent', verdict: ['not installed'] }
   if (rows.every(({ state }) => state === 'ok' || state === 'unknown'))
     return { ...common, state: 'unknown', verdict: ['could not tell'] }
   const recipe = 'make room in the storage: enlarge it, or delete images and run runbook collect FILE'

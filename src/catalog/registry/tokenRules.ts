@@ -25,17 +25,17 @@ export const tokenPages: readonly RulePage[] = [
 const find = finder(tokenPages)
 const ADD = "add 'rootCertBundle'"
 
-/** What can be said of a token server from the playbook alone. */
+/** Checks the playbook's token server settings. */
 export function tokenRules({ tokenServer, users, version }: RegistrySpec): readonly Finding[] {
   if (tokenServer === undefined) return []
   const path = ['registry', 'tokenServer']
   const { rootCertBundle, jwks } = tokenServer
-  const knowsKeys = atLeast(version, '3')
+  const supportsJwks = atLeast(version, '3')
   return [
     ...(users === undefined
       ? []
       : [find('RB1012', path, "the registry has 'users' and a token server", 'delete one of them')]),
-    ...(rootCertBundle !== undefined || (knowsKeys && jwks !== undefined)
+    ...(rootCertBundle !== undefined || (supportsJwks && jwks !== undefined)
       ? []
       : jwks === undefined
         ? [find('RB1013', path, 'nothing says which tokens are genuine', ADD)]

@@ -4,7 +4,7 @@ import { directTarget } from '../storage/target.ts'
 import { folderOf } from './config.ts'
 import { copyOf, paths, UNIT } from './paths.ts'
 
-/** The files that the registry reads when it starts. */
+/** Lists the files that the registry reads when it starts. */
 export function readFiles({ certificates, users, tokenServer, image }: RegistrySpec): readonly string[] {
   return [
     paths.config,
@@ -17,9 +17,8 @@ export function readFiles({ certificates, users, tokenServer, image }: RegistryS
 }
 
 /**
- * The unit, in place of the package's. Secrets belong to root, and the registry gets copies for as long as it runs; so anybody can tell
- * whether it has read what is in place now. It does not start where the shared folder is not mounted: it would take pushes that no other
- * member sees.
+ * Renders the systemd unit that replaces the package's. The registry reads copies of root's files, so comparing them shows whether it needs a
+ * restart. It refuses to start without the shared folder, since other members would not see its pushes.
  */
 export function unitText(topology: Topology, spec: RegistrySpec, host: HostName): string {
   const { name, storage } = topology
@@ -29,23 +28,23 @@ export function unitText(topology: Topology, spec: RegistrySpec, host: HostName)
   const isShared = folder !== undefined && directTarget(storage) !== undefined
   const engine = image === undefined ? '' : ' docker.service'
   const copies = `/usr/bin/install -o ${uid} -g ${uid} -m 0400 -t ${paths.running} ${[...readFiles(spec), paths.unit].join(' ')}`
-  const looks = isShared ? `ExecStartPre=/usr/bin/test -e ${folder}/.runbook-${name}.${host}\n` : ''
+  const markerCheck = isShared ? `ExecStartPre=/usr/bin/test -e ${folder}/.runbook-${name}.${host}\n` : ''
   const program = `User=${uid}
 Group=${uid}
 EnvironmentFile=${paths.secrets}
 RuntimeDirectory=${UNIT}
 RuntimeDirectoryMode=0700
 ExecStartPre=+${copies}
-${looks}ExecStart=/usr/bin/docker-registry serve ${copyOf(paths.config)}
+${markerCheck}ExecStart=/usr/bin/docker-registry serve ${copyOf(paths.config)}
 ${port < 1024 ? 'AmbientCapabilities=CAP_NET_BIND_SERVICE\n' : ''}Restart=always
 RestartSec=5
 LimitNOFILE=16384
 `
-  // The client hands systemd's signals to the container, and what that says to the journal.
+  // The docker client forwards systemd's signals to the container, and the container's output to the journal.
   const container = `RuntimeDirectory=${UNIT}
 RuntimeDirectoryMode=0711
 ExecStartPre=${copies}
-${looks}ExecStartPre=-/bin/sh -c 'exec docker rm --force ${UNIT} >/dev/null 2>&1'
+${markerCheck}ExecStartPre=-/bin/sh -c 'exec docker rm --force ${UNIT} >/dev/null 2>&1'
 ExecStart=/usr/bin/docker ${runWords(topology, spec, ['--name', UNIT]).join(' ')} serve ${copyOf(paths.config)}
 Restart=always
 RestartSec=5
@@ -64,18 +63,18 @@ WantedBy=multi-user.target
 }
 
 /**
- * `docker run` with all that the registry needs: its files, its images, the network of its host, and the numbers by which that knows users.
- * What follows are words for the registry. Without the variable 3.x looks for a collector of traces on its host.
+ * Returns the `docker run` arguments for the registry's container, up to the image name. OTEL_TRACES_EXPORTER=none stops version 3 from
+ * looking for a trace collector.
  */
 export function runWords(
   { storage }: Pick<Topology, 'storage'>,
   { image = '', uid }: RegistrySpec,
-  more: readonly string[] = [],
+  extraOptions: readonly string[] = [],
 ): readonly string[] {
   const folder = folderOf(storage)
   return [
-    ...['run', '--rm', ...more, '--network', 'host', '--userns', 'host', '--user', `${uid}:${uid}`],
-    // SELinux would keep it from files that have the labels of their host.
+    ...['run', '--rm', ...extraOptions, '--network', 'host', '--userns', 'host', '--user', `${uid}:${uid}`],
+    // SELinux labelling would deny the container access to the host's files.
     ...['--security-opt', 'label=disable', '--log-driver', 'none', '--env', 'OTEL_TRACES_EXPORTER=none'],
     ...['--volume', `${paths.running}:${paths.running}:ro`],
     ...(folder === undefined ? [] : ['--volume', `${folder}:${folder}`]),

@@ -33,17 +33,17 @@ export function memberFiles(topology: Topology, spec: RegistrySpec, host: HostNa
   ]
 }
 
-/** The member answers with the wanted version and its current files, and takes pushes. */
+/** Builds a check that the member runs the wanted version with its current files and accepts pushes. */
 export function answersAsWanted(spec: RegistrySpec, host: HostName): Check {
   return { ...askMember(spec, host), is: { asWanted: true, loaded: true, readOnly: false, serves: true } }
 }
 
-/** The last restart of the member went through to its end. */
+/** Builds a check that the member's last restart was not interrupted. */
 export function isRestartFinished(host: HostName): Check {
   return { fact: 'os.file', host, args: { path: paths.unfinished }, is: null }
 }
 
-/** Checks that a member, by itself, is as the playbook says. */
+/** Returns checks that a member matches the playbook, regardless of balancers and other members. */
 export function memberChecks(topology: Topology, spec: RegistrySpec, host: HostName): readonly Check[] {
   return [
     ...memberFiles(topology, spec, host).map(({ path, mode, content }) =>

@@ -11,7 +11,7 @@ interface MarksArgs {
   readonly target: Target
 }
 
-/** The markers that a host sees in the shared storage, and the names of other clusters that have some there; or with which words it was refused. */
+/** The markers that a host sees in the shared storage, or the error message if access was refused. */
 export const marks: Fact<
   | { readonly marks: Json; readonly others?: readonly string[]; readonly unreadable?: never }
   | { readonly unreadable: string; readonly others?: never }
@@ -29,16 +29,16 @@ export const marks: Fact<
     if (exit.code === 3) return null
     if (exit.code === 127) return undefined
     if (exit.code !== 0) {
-      const said = exit.stderr.trim().split('\n').at(-1) ?? ''
-      return said === '' ? undefined : { unreadable: masked(said).slice(0, 300) }
+      const lastError = exit.stderr.trim().split('\n').at(-1) ?? ''
+      return lastError === '' ? undefined : { unreadable: masked(lastError).slice(0, 300) }
     }
-    const seen = readMarks(exit.stdout)
+    const markers = readMarks(exit.stdout)
     const others = otherClusters(exit.stdout)
-    return seen && { marks: seen, ...(others.length > 0 && { others }) }
+    return markers && { marks: markers, ...(others.length > 0 && { others }) }
   },
 }
 
-/** What a host can prove storage with. */
+/** The tools that a host has for testing the storage. */
 export const tools: Fact<{ readonly nfs: boolean; readonly curl: boolean; readonly sigv4: boolean }> = {
   name: 'storage.tools',
   about:
@@ -47,12 +47,12 @@ export const tools: Fact<{ readonly nfs: boolean; readonly curl: boolean; readon
   probe: () => ({ argv: ['sh', '-c', toolsScript, 'runbook-storage-tools'] }),
   parse: exit => {
     if (exit.code !== 0) return undefined
-    const found = /^nfs=(yes|no) curl=(\S*)$/m.exec(exit.stdout)
-    if (found?.[1] === undefined || found[2] === undefined) return undefined
-    const [major = 0, minor = 0] = found[2].split('.').map(Number)
+    const match = /^nfs=(yes|no) curl=(\S*)$/m.exec(exit.stdout)
+    if (match?.[1] === undefined || match[2] === undefined) return undefined
+    const [major = 0, minor = 0] = match[2].split('.').map(Number)
     return {
-      nfs: found[1] === 'yes',
-      curl: found[2] !== '',
+      nfs: match[1] === 'yes',
+      curl: match[2] !== '',
       sigv4: major > 7 || (major === 7 && minor >= 87),
     }
   },
@@ -68,21 +68,21 @@ export function marksRef(topology: Topology, target: Target, host: HostName) {
   return ask(marks, host, marksArgs(topology, target))
 }
 
-/** `host` sees the markers of all of `of`. */
+/** Builds a check that `host` sees the markers of all `writers`. */
 export function seesMarks(
   topology: Topology,
   target: Target,
   host: HostName,
-  of: readonly HostName[],
+  writers: readonly HostName[],
 ): Check {
-  return { ...marksRef(topology, target, host), is: { marks: expectedMarks(topology.name, of) } }
+  return { ...marksRef(topology, target, host), is: { marks: expectedMarks(topology.name, writers) } }
 }
 
 export function toolsRef(host: HostName) {
   return ask(tools, host)
 }
 
-/** Every replica host sees every marker: the storage is one. */
+/** Returns checks that every replica host sees every marker. */
 export function sharedChecks(topology: Topology, target: Target): readonly Check[] {
   const hosts = replicaHosts(topology)
   return hosts.map(host => seesMarks(topology, target, host, hosts))

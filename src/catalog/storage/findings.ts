@@ -6,12 +6,11 @@ import { marksRef, toolsRef } from './facts.ts'
 import { directTarget, replicaHosts } from './target.ts'
 import { provable } from './plays/converge.ts'
 
-/** What the hosts say about the storage. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   return settle(topology, pages, [...tenants(topology, facts), ...sight(topology, facts)])
 }
 
-/** Another cluster's registry has its images there: each removes as garbage what only the other one knows. */
+/** Reports another cluster that uses the same storage, since each registry's garbage collection would delete the other's images. */
 function tenants(topology: Topology, facts: Facts): readonly Finding[] {
   const target = directTarget(topology.storage)
   if (!target) return []
@@ -26,7 +25,7 @@ function tenants(topology: Topology, facts: Facts): readonly Finding[] {
       severity: 'error',
       path: ['storage'],
       message: `the registry of ${names} keeps its images in this storage`,
-      help: `give this one a folder, an export or a bucket of its own; where ${names} is no more, or was this cluster's name, delete .runbook-${names.split(', ')[0] ?? ''}.* there`,
+      help: `give this registry its own folder, export or bucket; if ${names} no longer exists, or is this cluster's former name, delete .runbook-${names.split(', ')[0] ?? ''}.* there`,
     },
   ]
 }
@@ -47,21 +46,21 @@ function sight(topology: Topology, facts: Facts): readonly Finding[] {
     ]
   }
   return hosts.flatMap(host => {
-    const seen = answerTo(marksRef(topology, target, host), facts)
-    // Without an NFS client nothing else was to be expected; it is installed first.
+    const listing = answerTo(marksRef(topology, target, host), facts)
+    // A host without an NFS client cannot read the storage yet; the plan installs the client first.
     if (target.kind === 'nfs' && answerTo(toolsRef(host), facts)?.nfs === false) return []
-    if (seen?.unreadable === undefined) return []
+    if (listing?.unreadable === undefined) return []
     return [
       {
         code: 'RB0871',
         severity: 'warning' as const,
         path: ['storage'],
         host,
-        message: `${host} could not look into the shared storage: ${seen.unreadable}`,
+        message: `${host} could not look into the shared storage: ${listing.unreadable}`,
         help:
           target.kind === 'nfs'
             ? 'try showmount -e SERVER and a trial mount on this host'
-            : 'check the address, the keys and the way from this host to the storage',
+            : 'check the address, the keys and the network path from this host to the storage',
       },
     ]
   })

@@ -19,7 +19,7 @@ export const storage: Product = {
   quorums: () => [],
   healthy: topology => {
     const target = directTarget(topology.storage)
-    // Without facts nobody knows whether curl can sign; the plan's own goals ask where it can.
+    // S3 is skipped, since only facts show whether a host's curl can sign requests. The plan's steps test S3 where possible.
     return target && target.kind !== 's3' && provable({ topology, facts: new Map() }, target)
       ? sharedChecks(topology, target)
       : []

@@ -1,6 +1,5 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-/** Pages of the kinds of steps about the registry's shared storage. */
 export const kinds: readonly KindPage[] = [
   {
     kind: 'storage.client',
@@ -21,7 +20,7 @@ export const kinds: readonly KindPage[] = [
     kind: 'storage.prove',
     title: "Check every replica's marker from a host",
     when: 'After all markers are written.',
-    does: 'Reads them back from each host. If the hosts do not all see the same storage, the run stops before the first replica exists.',
+    does: 'Reads all marker files from each replica host. If the hosts do not all see the same storage, the run stops before the first replica exists.',
     care: 'Interrupts nobody and changes nothing.',
   },
 ]

@@ -3,8 +3,8 @@ import type { Topology } from '../../playbook/topology.ts'
 import { replicaHosts } from './target.ts'
 
 /**
- * True if a member may miss a layer that another member has just stored, so that all requests of a client must reach one member.
- * A path counts, since runbook does not choose its mount options.
+ * True if all requests of a client must reach the same member, because NFS caching can hide a layer that another member has just stored. Also
+ * true for a plain path, whose mount options are unknown.
  */
 export function needsStickyClients(topology: Topology): boolean {
   const { storage } = topology

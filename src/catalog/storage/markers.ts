@@ -1,17 +1,16 @@
 import type { Json } from '../../plan/step.ts'
 
 /**
- * Every replica host writes one small file of its own beside the registry's data and must then see everybody's.
- * A host that looks at another disk sees only its own, so sharing is proved in both directions without anything that
- * differs from run to run.
+ * Markers prove that storage is shared. Every replica host writes a small file next to the registry's data and must then see the files of all
+ * other hosts. A host that uses a different disk sees only its own.
  */
 
-/** The one line in a host's marker, the file `.runbook-CLUSTER.HOST` in the root of the storage. */
+/** Returns the content of a host's marker, the file `.runbook-CLUSTER.HOST` in the root of the storage. */
 export function markerText(cluster: string, host: string): string {
   return `runbook ${cluster} ${host}`
 }
 
-/** What `storage.marks` must contain for these hosts: host → content. */
+/** Returns the expected marker content by host. */
 export function expectedMarks(
   cluster: string,
   hosts: readonly string[],
@@ -19,24 +18,21 @@ export function expectedMarks(
   return Object.fromEntries(hosts.map(host => [host, markerText(cluster, host)]))
 }
 
-/**
- * Reads the listing that every marker script prints: `mark HOST CONTENT` a line, then `end`.
- * Undefined without the `end` line: the listing was cut short.
- */
+/** Parses a marker listing into content by host. Returns undefined if the listing is malformed or lacks its final `end` line. */
 export function readMarks(stdout: string): { readonly [host: string]: Json } | undefined {
   const lines = stdout.split('\n').filter(line => line !== '')
   if (lines.at(-1) !== 'end') return undefined
   const marks: Record<string, Json> = {}
   for (const line of lines.slice(0, -1)) {
     if (/^other \S+$/.test(line)) continue
-    const found = /^mark (\S+) (.*)$/.exec(line)
-    if (found?.[1] === undefined || found[2] === undefined) return undefined
-    marks[found[1]] = found[2]
+    const match = /^mark (\S+) (.*)$/.exec(line)
+    if (match?.[1] === undefined || match[2] === undefined) return undefined
+    marks[match[1]] = match[2]
   }
   return marks
 }
 
-/** Clusters that have markers there beside this one, from the same listing. */
+/** Returns the names of the other clusters in a marker listing. */
 export function otherClusters(stdout: string): readonly string[] {
   return [...new Set([...stdout.matchAll(/^other (\S+)$/gm)].map(([, name = '']) => name))].sort()
 }

@@ -2,14 +2,14 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Estate, Model } from '../../twin/estate.ts'
 import { keepStorageHost, keepStore, storageHost, type Store, storeOf } from './state.ts'
 
-/** How the twin answers the storage scripts and the package installer. */
+/** Simulates the storage scripts and the installation of the NFS client. */
 export const model: Model = (line, host, estate) => {
-  const [, , , name, ...words] = line.argv
+  const [, , , name, ...args] = line.argv
   if (name === 'runbook-storage-tools') {
     const { nfs, curl } = storageHost(estate, host)
     return done(`nfs=${nfs ? 'yes' : 'no'} curl=${curl}\n`)
   }
-  if (name === 'runbook-install' && words.includes('nfs-common')) {
+  if (name === 'runbook-install' && args.includes('nfs-common')) {
     return {
       tookMs: 12_000,
       finish: now => {
@@ -18,9 +18,9 @@ export const model: Model = (line, host, estate) => {
       },
     }
   }
-  if (name === 'runbook-storage-path') return overPath(words, host, estate)
-  if (name === 'runbook-storage-nfs') return overNfs(words, host, estate)
-  if (name === 'runbook-storage-s3') return overS3(words, line.stdin ?? '', host, estate)
+  if (name === 'runbook-storage-path') return overPath(args, host, estate)
+  if (name === 'runbook-storage-nfs') return overNfs(args, host, estate)
+  if (name === 'runbook-storage-s3') return overS3(args, line.stdin ?? '', host, estate)
   return undefined
 }
 
@@ -43,8 +43,8 @@ function overNfs(
   const { nfs, cutOff, ownDisk } = storageHost(estate, host)
   const name = `nfs://${server}${path}${ownDisk ? `@${host}` : ''}`
   if (!nfs) {
-    const said = `mount: /mnt: bad option; for several filesystems (e.g. nfs, cifs) you might need a /sbin/mount.<type> helper program.`
-    return failed(32, said)
+    const error = `mount: /mnt: bad option; for several filesystems (e.g. nfs, cifs) you might need a /sbin/mount.<type> helper program.`
+    return failed(32, error)
   }
   if (cutOff || storeOf(estate, name).down === true) return failed(32, 'mount.nfs: Connection refused')
   if (mode !== 'write') return list(storeOf(estate, name), cluster)
@@ -67,7 +67,7 @@ function overS3(
       `curl: (7) Failed to connect to ${url.replace(/^https?:\/\/([^/:]+).*/, '$1')} port 443: Connection refused`,
     )
   }
-  // A store nobody has given keys to takes the first ones it sees: the twin need not know the playbook's secrets.
+  // A simulated store without configured keys accepts any, so the simulation does not need the playbook's secrets.
   if (
     (store.key !== undefined && store.key !== key) ||
     (store.secret !== undefined && store.secret !== secret)
@@ -79,11 +79,11 @@ function overS3(
   }
   const name = ownDisk ? `${url}@${host}` : url
   if (mode === 'write') return write(estate, name, cluster, rest[0] ?? '', rest[1] ?? '')
-  const seen = storeOf(estate, name)
+  const visible = storeOf(estate, name)
   return list(
     {
       files: Object.fromEntries(
-        Object.entries(seen.files).filter(([file]) => rest.some(one => file.endsWith(`.${one}`))),
+        Object.entries(visible.files).filter(([file]) => rest.some(owner => file.endsWith(`.${owner}`))),
       ),
     },
     cluster,

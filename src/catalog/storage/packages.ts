@@ -1,9 +1,8 @@
 import { APT } from '../os/apt.ts'
 
 /**
- * Installs packages with the host's own package manager. Words: packages by their Debian names, then, when Red Hat calls
- * them otherwise, the same packages by their Red Hat names: the first half and the second half of the words.
- * Safe to repeat, and nothing is taken away for them. Exit 3: neither apt-get nor yum is there.
+ * Installs packages with apt-get or yum, without removing any. The first half of the arguments are the Debian names, the second half the Red
+ * Hat names. Exit 3: the host has neither package manager.
  */
 export const installScript = `set -u
 n=$(($# / 2)) i=0 deb= rpm=

@@ -20,7 +20,7 @@ export const pages: readonly RulePage[] = [
     code: 'RB0502',
     severity: 'error',
     title: 'DTR 2.6.0 to 2.6.3 erases tags on NFS',
-    why: 'In these versions `reconfigure` and `restore` with `--nfs-storage-url` erase all tags, whatever else is given.',
+    why: 'In these versions `reconfigure` and `restore` with `--nfs-storage-url` erase all tags, regardless of other options.',
     fix: 'Use 2.6.4 or later, or mount the share yourself and use a path.',
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.6/cli/reconfigure.md',
@@ -88,7 +88,7 @@ export const pages: readonly RulePage[] = [
     code: 'RB0511',
     severity: 'warning',
     title: 'Amazon EFS without NFS 4',
-    why: 'EFS speaks NFS 4.0 and 4.1. The installer mounts the export through a volume of the engine, where no version is agreed on: without `nfsvers` it is 3, and the mount fails.',
+    why: 'EFS speaks NFS 4.0 and 4.1. The installer mounts the export through a volume of the engine, which does not negotiate a version: without `nfsvers` it uses NFS 3, and the mount fails.',
     fix: 'Write `storage.options`, as the message shows them (DTR 2.6 and later).',
     acceptable: true,
     sources: ['https://docs.aws.amazon.com/efs/latest/ug/mounting-fs-old.html'],
@@ -98,18 +98,18 @@ export const pages: readonly RulePage[] = [
 
 const find = finder(pages)
 
-/** What can be said about storage from the playbook alone. */
+/** Checks the storage settings in the playbook, without contacting hosts. */
 export function rules(topology: Topology): readonly Finding[] {
   const { storage, dtr, registry } = topology
   if (registry !== undefined && storage.kind === 's3') return objectStore(topology, storage)
   if (dtr === undefined) return []
-  const several = dtr.replicas.length > 1
+  const hasSeveralReplicas = dtr.replicas.length > 1
   switch (storage.kind) {
     case 'local':
       return settle(
         topology,
         pages,
-        several
+        hasSeveralReplicas
           ? [
               find(
                 'RB0501',
@@ -121,7 +121,7 @@ export function rules(topology: Topology): readonly Finding[] {
           : [],
       )
     case 'path':
-      return several
+      return hasSeveralReplicas
         ? [
             find(
               'RB0506',
@@ -161,10 +161,10 @@ function objectStore(
   storage: Extract<Topology['storage'], { kind: 's3' }>,
 ): readonly Finding[] {
   const scheme = storage.endpoint?.split(':')[0]
-  const disagrees = scheme !== undefined && (scheme === 'https') !== storage.secure
+  const isSchemeMismatch = scheme !== undefined && (scheme === 'https') !== storage.secure
   return settle(topology, pages, [
     ...s3Rules(topology, storage),
-    ...(disagrees
+    ...(isSchemeMismatch
       ? [
           find(
             'RB0507',
@@ -194,10 +194,10 @@ function nfs(
   version: string,
 ): readonly Finding[] {
   const findings: Finding[] = []
-  const form = /^nfs:\/\/([A-Za-z0-9][A-Za-z0-9.-]*)(\/[A-Za-z0-9._/-]*)$/.exec(url)
-  if (form === null)
+  const match = /^nfs:\/\/([A-Za-z0-9][A-Za-z0-9.-]*)(\/[A-Za-z0-9._/-]*)$/.exec(url)
+  if (match === null)
     findings.push(find('RB0503', ['storage', 'url'], `'${url}' is not nfs://host/export/path`, nfsHelp(url)))
-  const server = form?.[1]
+  const server = match?.[1]
   if (
     /\.efs\.[a-z0-9-]+\.amazonaws\.com(\.cn)?$/i.test(server ?? '') &&
     !/\b(nfs)?vers=4/.test(options ?? '')
@@ -241,7 +241,7 @@ function nfs(
   return findings
 }
 
-/** What an NFS URL was meant to be. */
+/** Suggests a valid NFS URL, converting the `server:/path` form if possible. */
 export function nfsHelp(url: string): string {
   const mount = /^([A-Za-z0-9.-]+):(\/(?!\/)\S+)$/.exec(url)
   return mount === null

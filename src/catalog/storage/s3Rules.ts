@@ -41,7 +41,7 @@ export const s3Pages: readonly RulePage[] = [
 
 const find = finder(s3Pages)
 
-/** Findings about an S3 bucket that the registry's driver or its clients cannot use. */
+/** Reports S3 settings that the registry's driver or its clients cannot use. */
 export function s3Rules({ dtr }: Topology, storage: S3): readonly Finding[] {
   const { endpoint } = storage
   if (endpoint === undefined) return regionRules(storage, dtr !== undefined)

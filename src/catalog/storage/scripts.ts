@@ -1,10 +1,9 @@
 /**
- * Shell texts for storage, each named by the word that follows it in argv. They need only POSIX sh and what the
- * storage itself needs (mount, curl). Markers are listed as `mark HOST CONTENT` lines, those of other
- * clusters as `other CLUSTER`, closed by `end`.
+ * Shell scripts that write and list storage markers. A listing has one `mark HOST CONTENT` line per marker, one `other CLUSTER` line per
+ * marker of another cluster, and a final `end`.
  */
 
-/** Markers of other clusters. What is not begun by 'runbook' there is somebody's own. */
+/** Shell function that lists the markers of other clusters. Files that do not start with 'runbook' are ignored. */
 const others = `others() {
   for f in "$dir"/.runbook-*; do
     case \${f##*/} in .runbook-"$name".*) continue ;; esac
@@ -20,7 +19,7 @@ done
 others
 echo end`
 
-/** Refuses storage of another cluster, which could not be looked into before there was a client for it. */
+/** Writes the host's marker, unless another cluster uses the storage. Planning cannot check that on a host without an NFS client. */
 const put = `${others}
   if [ "$shared" != yes ] && [ -n "$(others)" ]; then
     echo "runbook: the registry of $(others | sed "s/^other //" | sort -u | tr "\\n" " ")keeps its images in this storage: runbook explain RB0872" >&2
@@ -28,7 +27,10 @@ const put = `${others}
   fi
   printf "%s\\n" "$text" > "$dir/.runbook-$name.$host.new" && mv -f "$dir/.runbook-$name.$host.new" "$dir/.runbook-$name.$host"`
 
-/** Words: read|write PATH NAME [HOST TEXT [yes: others may be there]]. Exit 3: the directory is not there. */
+/**
+ * Lists or writes markers in a directory. Exit 3: the directory is missing, or another cluster uses it and SHARED is not 'yes'.
+ * Arguments: MODE (read or write) PATH NAME [HOST TEXT [SHARED]].
+ */
 export const pathScript = `set -u
 mode=$1 dir=$2 name=$3 host=\${4-} text=\${5-} shared=\${6-}
 if [ "$mode" = write ]; then
@@ -40,10 +42,9 @@ fi
 ${list}`
 
 /**
- * Words: read|write SERVER EXPORT OPTIONS NAME [HOST TEXT [yes: others may be there]]. The trial mount lives in a mount namespace of its own, over
- * /mnt: the host never sees it, and it is gone with the process however that ends. \`showmount\` speaks NFSv3 only, so
- * what it says is shown and never decides.
- * Exit 32: mount's own "mount failed".
+ * Lists or writes markers on an NFS export. The mount is in a private namespace, so it disappears with the process. The output of `showmount`
+ * is informational, since it supports only NFSv3. Exit 32: the mount failed.
+ * Arguments: MODE (read or write) SERVER EXPORT OPTIONS NAME [HOST TEXT [SHARED]].
  */
 export const nfsScript = `exec timeout 20 unshare --mount sh -c '
 set -u
@@ -62,10 +63,9 @@ umount "$dir"
 ' "$0" "$@"`
 
 /**
- * Words: read|write URL REGION INSECURE NAME HOST [TEXT | HOST…]; stdin: access key and secret key, a line each.
- * Keys are percent-encoded by the shell itself and reach curl inside a config on stdin, so they stand in no argv; that
- * also carries access keys with a colon, which \`--user\` cannot. \`curl --aws-sigv4\` signs as S3 does from 7.87 on; curl before 8
- * signs no payload by itself, hence the header.
+ * Lists or writes markers in an S3 bucket. Needs curl 7.87 or later; the payload header is explicit for curl before 8. The keys reach curl
+ * percent-encoded on standard input, which keeps them out of the process list and allows colons.
+ * Arguments: MODE (read or write) URL REGION INSECURE NAME HOST [TEXT or HOST…]; standard input: access key and secret key, one per line.
  */
 export const s3Script = `set -u
 LC_ALL=C; export LC_ALL

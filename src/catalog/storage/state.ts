@@ -1,11 +1,8 @@
 import type { Estate, MutableJson } from '../../twin/estate.ts'
 
 /**
- * What the storage model keeps.
- * - `estate.shared.storage`: stores by name, `nfs://server/export`, `path:/dir` or an S3 URL. A store holds files by
- *   name; `down` refuses everybody; S3 stores want `key` and `secret`.
- * - `estate.hosts[h].state.storage`: `{tools?: {nfs, curl}, cutOff?: true, ownDisk?: true, own?: files}`. `ownDisk`: what
- *   this host takes for the shared path is a disk of its own (the classic mistake the proof is for).
+ * A simulated store, kept in `estate.shared.storage` under `nfs://server/export`, `path:/dir` or an S3 URL. `down` refuses all access, and S3
+ * stores may require `key` and `secret`.
  */
 export interface Store {
   files: { [name: string]: string }
@@ -21,11 +18,11 @@ export interface StorageHost {
   ownDisk: boolean
 }
 
-/** A store as it is now. Reading never creates it; `keepStore` does. */
+/** Returns a simulated store, or an empty one if it has never been written. */
 export function storeOf(estate: Estate, name: string): Store {
   const stores = asObject(estate.shared.storage)
-  const found = asObject(stores[name])
-  return { files: {}, ...(found as unknown as Partial<Store>) }
+  const stored = asObject(stores[name])
+  return { files: {}, ...(stored as unknown as Partial<Store>) }
 }
 
 export function keepStore(estate: Estate, name: string, store: Store): void {
@@ -33,20 +30,20 @@ export function keepStore(estate: Estate, name: string, store: Store): void {
 }
 
 export function storageHost(estate: Estate, host: string): StorageHost {
-  const kept = asObject(estate.hosts[host]?.state.storage)
+  const stored = asObject(estate.hosts[host]?.state.storage)
   return {
     nfs: false,
     curl: '7.88.1',
     cutOff: false,
     ownDisk: false,
-    ...(kept as unknown as Partial<StorageHost>),
+    ...(stored as unknown as Partial<StorageHost>),
   }
 }
 
 export function keepStorageHost(estate: Estate, host: string, change: Partial<StorageHost>): void {
-  const found = estate.hosts[host]
-  if (found)
-    found.state.storage = { ...asObject(found.state.storage), ...(change as { [key: string]: MutableJson }) }
+  const simulatedHost = estate.hosts[host]
+  if (simulatedHost)
+    simulatedHost.state.storage = { ...asObject(simulatedHost.state.storage), ...(change as { [key: string]: MutableJson }) }
 }
 
 function asObject(value: MutableJson | undefined): { [key: string]: MutableJson } {

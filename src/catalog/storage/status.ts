@@ -5,23 +5,23 @@ import type { StatusRow } from '../product.ts'
 import { marksRef, seesMarks } from './facts.ts'
 import { directTarget, replicaHosts } from './target.ts'
 
-/** One line a replica host: does it see everybody's marker? */
+/** Returns one status row per replica host, showing whether the host sees all markers. */
 export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { storage } = topology
   if (storage.kind === 'local')
     return [{ item: 'storage', state: 'ok', detail: 'local: each replica its own disk' }]
   const target = directTarget(storage)
   const hosts = replicaHosts(topology)
-  // An object store only the registry can reach: its health is part of each replica's own.
+  // Storage that only the registry can access is covered by each replica's health check.
   if (!target) return []
   return hosts.map(host => {
-    const seen = answerTo(marksRef(topology, target, host), facts)
+    const listing = answerTo(marksRef(topology, target, host), facts)
     const row = { item: 'storage', host }
-    if (seen === undefined) return { ...row, state: 'unknown', detail: `${storage.kind}: could not tell` }
-    const all = `${storage.kind}: sees the markers of all ${hosts.length} replica hosts`
-    if (holds(seesMarks(topology, target, host, hosts), facts)) return { ...row, state: 'ok', detail: all }
-    if (seen?.unreadable !== undefined)
-      return { ...row, state: 'degraded', detail: `${storage.kind}: ${seen.unreadable}` }
+    if (listing === undefined) return { ...row, state: 'unknown', detail: `${storage.kind}: could not tell` }
+    const okDetail = `${storage.kind}: sees the markers of all ${hosts.length} replica hosts`
+    if (holds(seesMarks(topology, target, host, hosts), facts)) return { ...row, state: 'ok', detail: okDetail }
+    if (listing?.unreadable !== undefined)
+      return { ...row, state: 'degraded', detail: `${storage.kind}: ${listing.unreadable}` }
     return { ...row, state: 'absent', detail: `${storage.kind}: not yet proved to be shared` }
   })
 }

@@ -4,13 +4,13 @@ import { awsEndpoint } from './awsRegions.ts'
 import { markerText } from './markers.ts'
 import { nfsScript, pathScript, s3Script } from './scripts.ts'
 
-/** Storage whose markers can be written and read straight from a replica host, before any registry exists. */
+/** Storage that a replica host can read and write directly, without a registry. */
 export type Target =
   | { readonly kind: 'path'; readonly path: string }
   | { readonly kind: 'nfs'; readonly server: string; readonly export: string; readonly options: string }
   | {
       readonly kind: 's3'
-      /** Scheme, host, bucket and root directory, without a slash at the end. */
+      /** Scheme, host, bucket and root directory, without a trailing slash. */
       readonly url: string
       readonly region: string
       readonly insecure: boolean
@@ -19,9 +19,8 @@ export type Target =
     }
 
 /**
- * The direct way to a storage, or undefined where there is none: local storage is not shared; Azure, GCS and Swift speak
- * protocols curl cannot sign; S3 without keys uses the instance's role; S3 with version 2 signatures is too old for curl.
- * Those are proved through the registry, by pushing through one replica and pulling through the others.
+ * Returns how hosts access the storage directly. Returns undefined for local storage, which is not shared, and for storage whose requests curl
+ * cannot sign: Azure, GCS, Swift, and S3 with an instance role or version 2 signatures.
  */
 export function directTarget(storage: StorageSpec): Target | undefined {
   if (storage.kind === 'path') return { kind: 'path', path: storage.path.replace(/\/+$/, '') }
@@ -38,11 +37,10 @@ export function directTarget(storage: StorageSpec): Target | undefined {
   return undefined
 }
 
-/** `nfs://server/export/path` in its parts. Undefined when it is no such URL. */
 export function nfsParts(url: string): { readonly server: string; readonly export: string } | undefined {
-  const found = /^nfs:\/\/(\[[^\]]+\]|[^/]+)(\/.*)$/.exec(url)
-  return found?.[1] !== undefined && found[2] !== undefined
-    ? { server: found[1], export: found[2] }
+  const match = /^nfs:\/\/(\[[^\]]+\]|[^/]+)(\/.*)$/.exec(url)
+  return match?.[1] !== undefined && match[2] !== undefined
+    ? { server: match[1], export: match[2] }
     : undefined
 }
 
@@ -51,17 +49,16 @@ function endpoint(storage: Extract<StorageSpec, { kind: 's3' }>): string {
   return given.includes('://') ? given : `${storage.secure ? 'https' : 'http'}://${given}`
 }
 
-/** Args of `storage.marks`: everything the probe needs; keys only as references. */
+/** Builds the arguments of the `storage.marks` query. S3 keys appear only as secret references. */
 export function marksArgs(topology: Topology, target: Target): Json {
   return { cluster: topology.name, hosts: replicaHosts(topology), target: { ...target } }
 }
 
-/** The hosts that must see the same storage, in playbook order. */
+/** Returns the hosts that must share the storage, in playbook order. */
 export function replicaHosts(topology: Topology): readonly HostName[] {
   return topology.dtr?.replicas.map(replica => replica.host) ?? topology.registry?.hosts ?? []
 }
 
-/** Lists the markers this host sees. Changes nothing. */
 export function readCommand(target: Target, cluster: string, hosts: readonly HostName[]): Command {
   if (target.kind === 'path')
     return { argv: ['sh', '-c', pathScript, 'runbook-storage-path', 'read', target.path, cluster] }
@@ -74,7 +71,10 @@ export function readCommand(target: Target, cluster: string, hosts: readonly Hos
   return { argv: [...s3Words('read', target, cluster), ...hosts], stdin: keys(target) }
 }
 
-/** Writes the marker of `host`, from that host. Safe to repeat. @param isShared other clusters may have theirs there */
+/**
+ * Builds the command that writes a host's marker. Safe to repeat.
+ * @param isShared allows markers of other clusters in the storage
+ */
 export function writeCommand(target: Target, cluster: string, host: HostName, isShared = false): Command {
   const text = markerText(cluster, host)
   const shared = isShared ? ['yes'] : []
@@ -87,8 +87,8 @@ export function writeCommand(target: Target, cluster: string, host: HostName, is
     }
   }
   if (target.kind === 'nfs') {
-    const words = ['write', target.server, target.export, target.options, cluster, host, text, ...shared]
-    return { argv: ['sh', '-c', nfsScript, 'runbook-storage-nfs', ...words] }
+    const args = ['write', target.server, target.export, target.options, cluster, host, text, ...shared]
+    return { argv: ['sh', '-c', nfsScript, 'runbook-storage-nfs', ...args] }
   }
   return { argv: [...s3Words('write', target, cluster), host, text], stdin: keys(target) }
 }

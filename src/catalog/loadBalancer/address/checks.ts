@@ -2,8 +2,8 @@ import { MOVED, isMain, type ManagedSpec, type Pool } from '../pools.ts'
 import { nginxPaths } from '../nginxConfig.ts'
 
 /**
- * HAProxy's answers to keepalived, on loopback: `/` is 200 while HAProxy is alive, `/PRODUCT` while a member of that product is up.
- * NGINX answers `/` on the same port.
+ * Renders the loopback frontend that keepalived polls: `/` returns 200 while HAProxy is alive, `/PRODUCT` while a server of that product is
+ * up.
  */
 export function haproxyStatusFrontend(pools: readonly Pool[]): string {
   const members = pools
@@ -35,8 +35,8 @@ connects() { socat -u /dev/null "TCP:$1,connect-timeout=0.8" 2>/dev/null; }
 connects "$1" || { shift; for server; do connects "$server" && echo yes & done | grep -q yes; }`
 
 /**
- * Run by keepalived as `nobody`. Without an argument: the balancer itself has to answer, since a process that hangs still has its ports.
- * It is asked twice, as it may just be restarting. With a product as argument: the balancer has to reach one of its members.
+ * Renders keepalived's health check script. Without an argument, the script sends the balancer an HTTP request, since a hung process keeps its
+ * ports open, and retries once. With a product as argument, it checks that a server of that product is reachable.
  */
 export function checkScript(kind: ManagedSpec['kind']): string {
   return `#!/bin/sh

@@ -6,7 +6,6 @@ import { askHolding, askOthers } from './facts.ts'
 import { paths } from './keepalivedConfig.ts'
 import type { SharingSpec } from './plan.ts'
 
-/** Whether the network delivers the shared address to the balancer that announces it. */
 
 const ADVICE =
   "allow the address for all balancers at the provider (OpenStack: allowed address pairs), or use the provider's load balancer and delete 'address'"
@@ -14,8 +13,8 @@ const ADVICE =
 export const undeliveredPage: RulePage = {
   code: 'RB0638',
   severity: 'error',
-  title: 'In this network an address does not move by itself',
-  why: "Cloud networks deliver packets by their own tables and ignore the announcement by which a balancer takes an address over. So apply connects to the address from each other balancer when it sets keepalived up, and every later plan does so again. Before that, only the machine's maker gives a hint: AWS, Azure and Google Cloud are refused, and providers where it depends on the network get a warning.",
+  title: 'This network does not let the shared address move between hosts',
+  why: "Cloud networks deliver packets by their own tables and ignore the announcement with which a balancer takes over an address. So apply connects to the address from each other balancer when it sets keepalived up, and every later plan does so again. Before that, only the machine's maker gives a hint: AWS, Azure and Google Cloud are refused, and providers where it depends on the network get a warning.",
   fix: "Allow the address for all balancers at the provider (OpenStack: allowed address pairs). Or use the provider's load balancer in front of the balancers, or a DNS name with health checks. Accept the finding if something of yours changes the provider's tables; the address is then not tried.",
   acceptable: true,
   sources: [
@@ -26,8 +25,8 @@ export const undeliveredPage: RulePage = {
 }
 
 /**
- * Read-only. Arguments: IP PORT. Exit 3: keepalived is not set up for IP. A refused connection has arrived, too. The other balancers' own
- * addresses are the control: if they do not answer on that port either, a firewall or a dead host is the cause, and nothing is known.
+ * Tests whether a connection to the shared address arrives; a refused connection counts. Arguments: IP PORT. Exit 3: keepalived is not set up
+ * for IP. If the other balancers' own addresses do not answer either, the result is inconclusive ('untold').
  */
 export const deliveryScript = `grep -qs "^# Written by runbook for .*: $1\\. " ${paths.config} || exit 3
 command -v socat >/dev/null || exit 127
@@ -49,8 +48,8 @@ export const delivery: Fact<{ readonly isDropped: boolean }> = {
     'Whether a connection from a balancer to the virtual address args {ip, port} is lost, although the other balancers answer on that port: {isDropped}. null: keepalived is not set up for the address.',
   scope: 'cluster',
   volatile: true,
-  reason: (seen, host) =>
-    seen?.isDropped
+  reason: (answer, host) =>
+    answer?.isDropped
       ? `${host} reaches the other balancers, but not the shared address (${undeliveredPage.code}): ${ADVICE}`
       : undefined,
   probe: args => ({
@@ -75,13 +74,13 @@ export function askDelivery(spec: SharingSpec, host: HostName) {
   return ask(delivery, host, { ip: spec.address.ip, port })
 }
 
-/** Balancers that do not reach the address although another one has it. */
+/** Returns the balancers that cannot reach the shared address although a balancer holds it. */
 export function listCutOff(spec: SharingSpec, facts: Facts): readonly HostName[] {
   const isHeld = spec.hosts.some(host => answerTo(askHolding(spec.address, host), facts)?.holds)
   return isHeld ? spec.hosts.filter(host => answerTo(askDelivery(spec, host), facts)?.isDropped) : []
 }
 
-/** By the maker that the firmware names. Azure's machines have an asset tag that others of Microsoft lack. */
+/** Clouds in which an address never moves by VRRP, matched by firmware vendor. Azure is matched by its asset tag, to exclude Hyper-V. */
 const NEVER_MOVES: readonly (readonly [RegExp, string])[] = [
   [/^Amazon EC2/, 'AWS'],
   [/7783-7084-3265-9085-8269-3286-77/, 'Azure'],
@@ -94,7 +93,7 @@ export function findUndelivered(spec: SharingSpec, facts: Facts): readonly Findi
   const { ip } = spec.address
   const cutOff = listCutOff(spec, facts)
   return spec.hosts.flatMap((host): readonly Finding[] => {
-    const at = (severity: Finding['severity'], message: string): readonly Finding[] => [
+    const report = (severity: Finding['severity'], message: string): readonly Finding[] => [
       {
         code: undeliveredPage.code,
         severity,
@@ -105,15 +104,15 @@ export function findUndelivered(spec: SharingSpec, facts: Facts): readonly Findi
       },
     ]
     if (cutOff.includes(host))
-      return at('error', `${host} reaches the other balancers, but not ${ip}, which one of them has`)
+      return report('error', `${host} reaches the other balancers, but not ${ip}, which one of them has`)
     const { machine = '', isRouted } = answerTo(askOthers(spec.address, host), facts) ?? {}
-    const cloud = NEVER_MOVES.find(([mark]) => mark.test(machine))?.[1]
+    const cloud = NEVER_MOVES.find(([pattern]) => pattern.test(machine))?.[1]
     if (cloud)
-      return at('error', `${host} is a machine of ${cloud}, where an address does not move by itself`)
+      return report('error', `${host} is a machine of ${cloud}, where an address does not move by itself`)
     const provider = MAY_NOT_MOVE.exec(machine)?.[0]
     const hint = isRouted
       ? `${host} reaches ${ip} through a gateway, which may not hear who announces the address`
       : provider && `${host} is a machine of ${provider}, whose network may not let ${ip} move`
-    return hint ? at('warning', `${hint}; apply tries the address from another balancer`) : []
+    return hint ? report('warning', `${hint}; apply tries the address from another balancer`) : []
   })
 }

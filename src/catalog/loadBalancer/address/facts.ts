@@ -6,13 +6,12 @@ import { member, textArg } from '../../os/text.ts'
 import type { Place } from './keepalivedConfig.ts'
 import { addresses, configured, look, resolve } from './scripts.ts'
 
-/** '' where none is given. */
 const nameArg = (args: Json | undefined): string => {
   const name = member(args, 'interface')
   return typeof name === 'string' ? name : ''
 }
 
-/** The addresses of a host, one a line: '2: eth0    inet 192.0.2.11/24 brd 192.0.2.255 scope global eth0\ …'. */
+/** Parses the output of `ip -o address show`, such as '2: eth0    inet 192.0.2.11/24 brd 192.0.2.255 scope global eth0'. */
 function linesOf(stdout: string): readonly (Place & { readonly bits: number })[] {
   return [...stdout.matchAll(/^\d+: +([^\s@]+)\S* +inet6? +([^\s/]+)(?:\/(\d+))?/gm)].map(
     ([, name = '', ip = '', bits]) => ({ interface: name, ip, bits: Number(bits ?? 128) }),
@@ -33,13 +32,13 @@ export const network: Fact<{ readonly interface: string; readonly ip: string }> 
     const lines = linesOf(exit.stdout)
     if (exit.code !== 0 || lines.length === 0) return undefined
     const [virtual, wanted] = [textArg(args, 'ip'), nameArg(args)]
-    const own = lines.filter(
-      one =>
-        bytesOf(one.ip)?.length === bytesOf(virtual)?.length &&
-        !isSameIp(one.ip, virtual) &&
-        (wanted === '' || one.interface === wanted),
+    const candidates = lines.filter(
+      entry =>
+        bytesOf(entry.ip)?.length === bytesOf(virtual)?.length &&
+        !isSameIp(entry.ip, virtual) &&
+        (wanted === '' || entry.interface === wanted),
     )
-    const found = own.find(one => isSameNetwork(one.ip, virtual, one.bits)) ?? (wanted === '' ? null : own[0])
+    const found = candidates.find(entry => isSameNetwork(entry.ip, virtual, entry.bits)) ?? (wanted === '' ? null : candidates[0])
     return found ? { interface: found.interface, ip: found.ip } : null
   },
 }
@@ -50,19 +49,19 @@ export const holding: Fact<{ readonly holds: boolean }> = {
   about: 'Whether a host has the virtual address args {ip} now: {holds}. It moves by itself.',
   scope: 'cluster',
   volatile: true,
-  reason: (seen, host) =>
-    seen?.holds === false
+  reason: (answer, host) =>
+    answer?.holds === false
       ? `keepalived on ${host} has not taken the address; journalctl -u keepalived there says why`
       : undefined,
   probe: show,
   parse(exit, args) {
     const lines = linesOf(exit.stdout)
     if (exit.code !== 0 || lines.length === 0) return undefined
-    return { holds: lines.some(one => isSameIp(one.ip, textArg(args, 'ip'))) }
+    return { holds: lines.some(entry => isSameIp(entry.ip, textArg(args, 'ip'))) }
   },
 }
 
-/** What a keepalived.conf says. `ours`: runbook wrote it. `peers`: the other balancers by name. `holds`: the host has the first of its addresses now. */
+/** Settings read from keepalived.conf. `ours` is true if runbook wrote the file, and `holds` if the host has the address now. */
 type Config = {
   readonly ours: boolean
   readonly ip: string
@@ -71,7 +70,7 @@ type Config = {
   readonly holds: boolean
 }
 
-/** No part of what a plan is made from, so that one with `--prune` stays what it was where there is none. */
+/** Marked volatile so that this fact is not among a plan's inputs: `--prune` then leaves plans without keepalived unchanged. */
 export const config: Fact<Config> = {
   name: 'loadBalancer.keepalived',
   about:
@@ -89,12 +88,12 @@ export const config: Fact<Config> = {
       ip,
       routerId: Number(/^\s*virtual_router_id (\d+)/m.exec(exit.stdout)?.[1] ?? 0),
       peers: [...peers.matchAll(/ # (\S+)$/gm)].map(([, name = '']) => name),
-      holds: linesOf(exit.stdout).some(one => isSameIp(one.ip, ip)),
+      holds: linesOf(exit.stdout).some(entry => isSameIp(entry.ip, ip)),
     }
   },
 }
 
-/** Members that are missing could not be told. */
+/** Other users of the shared address's network. A property is absent if it could not be determined. */
 type Others = {
   readonly machine?: string
   readonly isRouted?: true
@@ -136,7 +135,7 @@ export const leads: Fact<readonly string[]> = {
     argv: ['sh', '-c', resolve, 'runbook-address-name', textArg(args, 'name'), textArg(args, 'ip')],
   }),
   parse(exit) {
-    // 2: nobody knows the name [man getent].
+    // getent exits with 2 if the name is unknown.
     if (exit.code === 2) return null
     const ips = [...exit.stdout.matchAll(/^(\S+) /gm)].map(([, ip = '']) => ip)
     return exit.code === 0 && ips.length > 0 ? [...new Set(ips)] : undefined

@@ -12,28 +12,28 @@ export const pages: readonly RulePage[] = [
     code: 'RB0634',
     severity: 'error',
     title: "The shared address is not in the balancers' network",
-    why: 'Other machines find the owner of an address by asking in its network. There nobody would ask the balancers.',
+    why: 'Machines look for the owner of an IP address only within the network of that address, so traffic would never reach the balancers.',
     fix: 'Take a free address of the network that all balancers are in. If the network is right and only routed there, name the `interface`.',
   },
   {
     code: 'RB0635',
     severity: 'error',
     title: 'The shared address is in use',
-    why: 'Another machine answers for the address, or a balancer has it from the configuration of its network. With two owners, connections go to either.',
-    fix: 'Take a free address, or take it away from whoever has it.',
+    why: 'Another machine answers for the address, or a balancer has it as a static address. With two owners, connections reach either one at random.',
+    fix: 'Choose a free address, or remove this one from the machine that has it.',
   },
   {
     code: 'RB0636',
     severity: 'error',
     title: 'Another virtual router has the same number',
-    why: 'VRRP tells virtual routers of a network apart by a number from 1 to 255. Another pair of machines speaks under the one that this address would get.',
+    why: 'VRRP, the failover protocol of keepalived, needs a unique router ID from 1 to 255 in each network. Other machines already use the ID that this address would get.',
     fix: 'Set `loadBalancer.address.routerId` to a free number.',
   },
   {
     code: 'RB0637',
     severity: 'warning',
     title: 'keepalived has a configuration that runbook did not write',
-    why: 'The whole file is replaced, and with it every other address that it keeps.',
+    why: 'apply replaces the whole keepalived.conf, so any other virtual addresses configured there are lost.',
     fix: 'Look at the difference in the plan. The old file is kept beside the new one as `keepalived.conf.before-runbook`.',
     acceptable: true,
   },
@@ -42,7 +42,7 @@ export const pages: readonly RulePage[] = [
     code: 'RB0639',
     severity: 'error',
     title: 'A former balancer would take the shared address',
-    why: 'It still runs keepalived. As soon as the others no longer speak to it, it believes that they are gone and takes the address too.',
+    why: 'A host that was removed from the balancers still runs keepalived. Once it gets no heartbeats from the others, it assumes that they have failed and claims the address too.',
     fix: '`runbook apply FILE --prune` takes keepalived away there first. If the host is gone for good, accept the finding.',
     acceptable: true,
   },
@@ -59,28 +59,28 @@ export const pages: readonly RulePage[] = [
 const find = finder(pages)
 const path = ['loadBalancer', 'address']
 
-/** What hosts say that speaks against the address. */
+/** Checks the shared address against the state of the hosts and their network. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   const { loadBalancer: spec } = topology
   if (!shares(spec) || bytesOf(spec.address.ip) === undefined) return []
   const { address } = spec
-  // One that could not be asked may have it.
+  // A balancer that did not answer may hold the address.
   const isOurs = address.members.some(
     ({ host }) => answerTo(askHolding(address, host), facts)?.holds !== false,
   )
-  const own = (bytesOf(address.ip) ?? []).join('.')
-  const seen = spec.hosts.flatMap((host): readonly Finding[] => {
-    const at = (code: string, message: string, help?: string): Finding => ({
+  const ownBytes = (bytesOf(address.ip) ?? []).join('.')
+  const hostFindings = spec.hosts.flatMap((host): readonly Finding[] => {
+    const report = (code: string, message: string, help?: string): Finding => ({
       ...find(code, path, message, help),
       host,
     })
     const others = answerTo(askOthers(address, host), facts)
-    const rival = others?.routers?.find(({ id, ips }) => id === address.routerId && !ips.includes(own))
+    const rival = others?.routers?.find(({ id, ips }) => id === address.routerId && !ips.includes(ownBytes))
     const config = answerTo(askConfig(host), facts)
     return [
       ...(answerTo(askNetwork(address, host), facts) === null
         ? [
-            at(
+            report(
               'RB0634',
               `${host} has no address in a network with ${address.ip}${address.interface === undefined ? '' : ` on ${address.interface}`}`,
               "take a free address of the balancers' network, or name the 'interface'",
@@ -89,25 +89,25 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
         : []),
       ...(others?.used && !isOurs
         ? [
-            at(
+            report(
               'RB0635',
-              `somebody else has ${address.ip} already, as ${host} sees it`,
-              'take a free address; or wait a minute if it was given up just now, as hosts remember who had it',
+              `another machine in the network of ${host} already has ${address.ip}`,
+              'take a free address; or wait a minute if it was given up just now, until the ARP caches expire',
             ),
           ]
         : []),
       ...(config === null && answerTo(askHolding(address, host), facts)?.holds
         ? [
-            at(
+            report(
               'RB0635',
-              `${host} has ${address.ip} for good, not by keepalived, and would keep it`,
+              `${host} has ${address.ip} as a static address, so keepalived could not move it`,
               `take it away from the configuration of the network on ${host}, or take a free address`,
             ),
           ]
         : []),
       ...(rival
         ? [
-            at(
+            report(
               'RB0636',
               `${host} hears another virtual router with the number ${rival.id}, for ${rival.ips.join(', ')}`,
               "write another 'routerId'",
@@ -116,7 +116,7 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
         : []),
       ...(config?.ours === false
         ? [
-            at(
+            report(
               'RB0637',
               `keepalived on ${host} has a configuration that runbook has not written: all of it is replaced`,
             ),
@@ -125,7 +125,7 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
     ]
   })
   return [
-    ...seen,
+    ...hostFindings,
     ...findUndelivered(spec, facts),
     ...unknown(spec, facts),
     ...astray(spec, facts),
@@ -133,7 +133,7 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   ]
 }
 
-/** Who has shared the address and is not taken care of by this plan. */
+/** Reports former balancers whose keepalived this plan does not stop. */
 function former(topology: Topology, spec: SharingSpec, facts: Facts): readonly Finding[] {
   return formerOnes(spec, facts)
     .filter(host => !topology.prune || !topology.hosts[host])
@@ -149,7 +149,7 @@ function former(topology: Topology, spec: SharingSpec, facts: Facts): readonly F
     )
 }
 
-/** Names that lead past the address. Clients may have another DNS server than the balancer that was asked. */
+/** Reports DNS names that do not resolve to the shared address on the first balancer. */
 function astray(spec: SharingSpec, facts: Facts): readonly Finding[] {
   const { address, hosts } = spec
   return frontsOf(spec).flatMap(({ product, name }) => {
@@ -166,7 +166,7 @@ function astray(spec: SharingSpec, facts: Facts): readonly Finding[] {
   })
 }
 
-/** Members whose address the others would have to know. */
+/** Reports balancers whose IP address is unknown, since their peers need it for unicast VRRP. */
 function unknown({ address }: SharingSpec, facts: Facts): readonly Finding[] {
   const places = placesOf(address, facts)
   return address.members

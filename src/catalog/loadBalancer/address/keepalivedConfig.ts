@@ -1,7 +1,7 @@
 import type { HostName } from '../../../plan/step.ts'
 import type { AddressSpec } from '../../../playbook/topology.ts'
 
-/** Paths that keepalived and we agree on. Red Hat's SELinux policy lets scripts in that folder do what they have to. */
+/** keepalived's file paths. The check script is in /usr/libexec/keepalived, where Red Hat's SELinux policy lets it run unconfined. */
 export const paths = {
   config: '/etc/keepalived/keepalived.conf',
   candidate: '/etc/keepalived/keepalived.conf.runbook',
@@ -10,20 +10,19 @@ export const paths = {
   bind: '/etc/sysctl.d/60-runbook-address.conf',
 } as const
 
-/** Where a host is in the network that has the address. */
+/** A host's interface and IP address in the network of the shared address. */
 export type Place = {
   readonly interface: string
   readonly ip: string
 }
 
 /**
- * A whole keepalived.conf, tried with 2.1, 2.2 and 2.3.
- * - All balancers have the same priority, so one that comes back does not take the address. It is below that of earlier versions
- *   (200 and down), so an upgrade does not move the address either.
- * - A balancer loses priority for each product of which it reaches no member. Another one takes over once it has been ahead for
- *   about six seconds; when members fail or return for all balancers, they notice that within less.
- * - The holder is announced every minute, for switches that missed it.
- * - Balancers speak only to each other, as some networks have no multicast. There is no password: VRRP 3 has none [RFC 9568, section 9].
+ * Renders a complete keepalived.conf. Tested with 2.1, 2.2 and 2.3.
+ * - All balancers have the same priority, so a recovered one does not take the address back. The priority is below that of earlier runbook
+ *   versions (200 and down), so an upgrade does not move the address either.
+ * - A balancer loses priority for each product with no reachable server. Another one takes over after leading for about six seconds.
+ * - The holder announces the address every minute, for switches that missed it.
+ * - VRRP uses unicast, as some networks lack multicast. VRRP 3 has no password [RFC 9568, section 9].
  * @param products names of the products behind the balancers
  */
 export function keepalivedConfig(
@@ -33,11 +32,11 @@ export function keepalivedConfig(
   places: ReadonlyMap<HostName, Place>,
   products: readonly string[],
 ): string {
-  const own = places.get(host)
-  // By name, too: who is no balancer any more is known by it.
-  const peers = spec.members.flatMap(one => {
-    const ip = one.host === host ? undefined : places.get(one.host)?.ip
-    return ip === undefined ? [] : [`        ${ip} # ${one.host}\n`]
+  const local = places.get(host)
+  // Each peer's host name is written as a comment, so that a later plan can detect removed balancers.
+  const peers = spec.members.flatMap(member => {
+    const ip = member.host === host ? undefined : places.get(member.host)?.ip
+    return ip === undefined ? [] : [`        ${ip} # ${member.host}\n`]
   })
   const memberScripts = products.map(
     product => `
@@ -71,12 +70,12 @@ ${memberScripts.join('')}
 vrrp_instance runbook {
     state BACKUP
     preempt_delay 3
-    interface ${own?.interface ?? 'eth0'}
+    interface ${local?.interface ?? 'eth0'}
     virtual_router_id ${spec.routerId}
     priority 150
     advert_int 1
     garp_master_refresh 60
-    unicast_src_ip ${own?.ip ?? '0.0.0.0'}
+    unicast_src_ip ${local?.ip ?? '0.0.0.0'}
 ${peers.length === 0 ? '' : `    unicast_peer {\n${peers.join('')}    }\n`}    virtual_ipaddress {
         ${spec.ip}${spec.bits === undefined ? '' : `/${spec.bits}`}
     }
@@ -87,6 +86,6 @@ ${products.map(product => `        ${product}_members\n`).join('')}    }
 `
 }
 
-/** On shutdown systemd stops units in the reverse order: the address moves first, and then the balancer ends. */
+/** Renders a systemd drop-in that stops keepalived before the balancer on shutdown, so that the address moves first. */
 export const unitOrder = (balancer: string): string =>
   `# Written by runbook.\n[Unit]\nAfter=${balancer}.service\n`

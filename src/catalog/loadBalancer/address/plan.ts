@@ -12,14 +12,13 @@ import { askConfig, askHolding, askLeads, askNetwork, askOthers } from './facts.
 import { keepalivedConfig, paths, type Place, unitOrder } from './keepalivedConfig.ts'
 import { activate, gone, test } from './scripts.ts'
 
-/** A balancer of ours that has an address to share. */
+/** A managed balancer with a shared (virtual) IP address. */
 export type SharingSpec = ManagedSpec & { readonly address: AddressSpec }
 
 export function shares(spec: Topology['loadBalancer']): spec is SharingSpec {
   return spec !== undefined && spec.kind !== 'external' && spec.address !== undefined
 }
 
-/** What clients reach by the address. */
 export function frontsOf(spec: SharingSpec) {
   return (['ucp', 'dtr', 'registry'] as const).flatMap(product => {
     const front = spec[product]
@@ -27,7 +26,7 @@ export function frontsOf(spec: SharingSpec) {
   })
 }
 
-/** What planning wants to know. Where names lead one of them tells. */
+/** Lists the facts needed to plan the shared address. DNS names are resolved on the first balancer only. */
 export function questions(spec: SharingSpec): readonly FactRef[] {
   const { address, hosts } = spec
   return [
@@ -42,109 +41,108 @@ export function questions(spec: SharingSpec): readonly FactRef[] {
   ]
 }
 
-/** Where each member is: as it was seen, or as the playbook says. keepalived's own default for the interface is eth0. */
+/** Returns each balancer's interface and IP address as observed, or else from the playbook, with eth0 as the default interface. */
 export function placesOf(spec: AddressSpec, facts: Facts): ReadonlyMap<HostName, Place> {
   return new Map(
     spec.members.flatMap(({ host, address }) => {
-      const seen = answerTo(askNetwork(spec, host), facts)
-      if (seen) return [[host, seen] as const]
+      const observed = answerTo(askNetwork(spec, host), facts)
+      if (observed) return [[host, observed] as const]
       if (bytesOf(address) === undefined) return []
       return [[host, { interface: spec.interface ?? 'eth0', ip: address }] as const]
     }),
   )
 }
 
-/** Who is changed when, and what keeps two from having the address at once. */
+/** The order in which balancers are updated, chosen so that two never hold the address at once. */
 interface Turns {
   readonly hosts: readonly HostName[]
-  /** Has the address, or is the first to get it. */
+  /** The host that holds the address, or that gets it first. */
   readonly holder: HostName
-  /** It gets the address by its own step. */
+  /** True if the holder acquires the address in this run. */
   readonly isNew: boolean
-  /** They would not hear the new holder and take the address too, so they stop before it starts. */
+  /** Hosts whose keepalived stops before the holder's starts, since their old settings would make them claim the address too. */
   readonly stop: readonly HostName[]
 }
 
 /**
- * First those that do not have the address, so a change that fails meets no client; then its holder; last who is new, since a newcomer that nobody
- * speaks to would take the address. Only where number or address change the holder is first, and the others rest meanwhile: they would not hear it.
+ * Orders the balancers: standbys first, so that a failed change affects no client, then the holder, then new hosts, which would claim the
+ * address if their peers did not know them yet. If the address or router ID changes, the holder goes first and the others are stopped.
  */
 export function turnsOf({ hosts, address }: SharingSpec, facts: Facts): Turns {
   const configOf = (host: HostName) => answerTo(askConfig(host), facts)
   const holds = (host: HostName): boolean =>
     answerTo(askHolding(address, host), facts)?.holds === true || configOf(host)?.holds === true
-  const known = (host: HostName): boolean => !!configOf(host)
-  const isStrange = (host: HostName): boolean => {
-    const seen = configOf(host)
-    const isSame = seen?.routerId === address.routerId && isSameIp(seen.ip, address.ip)
-    return !!seen && !(seen.ours && isSame)
+  const isConfigured = (host: HostName): boolean => !!configOf(host)
+  const isIncompatible = (host: HostName): boolean => {
+    const current = configOf(host)
+    const isSame = current?.routerId === address.routerId && isSameIp(current.ip, address.ip)
+    return !!current && !(current.ours && isSame)
   }
   const holder = hosts.find(holds) ?? hosts[0] ?? ''
   const rest = hosts.filter(host => host !== holder)
-  const strange = hosts.filter(isStrange)
-  if (strange.length > 0)
-    return { hosts: [holder, ...rest], holder, isNew: true, stop: strange.filter(host => host !== holder) }
-  const isNew = !hosts.some(known)
+  const incompatible = hosts.filter(isIncompatible)
+  if (incompatible.length > 0)
+    return { hosts: [holder, ...rest], holder, isNew: true, stop: incompatible.filter(host => host !== holder) }
+  const isNew = !hosts.some(isConfigured)
   if (isNew) return { hosts: [holder, ...rest], holder, isNew, stop: [] }
   return {
-    hosts: [...rest.filter(known), holder, ...rest.filter(host => !known(host))],
+    hosts: [...rest.filter(isConfigured), holder, ...rest.filter(host => !isConfigured(host))],
     holder,
     isNew,
     stop: [],
   }
 }
 
-/** What sharing needs besides the balancer's own packages, by names that Debian and Red Hat have in common. */
 export function packagesBeside(kind: ManagedSpec['kind']): readonly string[] {
   return kind === 'haproxy' ? ['keepalived'] : ['keepalived', 'socat']
 }
 
 /**
- * The balancers' own steps, and those by which they share an address: one balancer after another. With `--prune` hosts lose it that are to have
- * it no longer.
+ * Adds the keepalived steps to the balancers' steps and chains them one host at a time. With `--prune`, also removes keepalived from hosts
+ * that no longer share the address.
  */
 export function withAddress(context: Context, spec: ManagedSpec, steps: readonly Step[]): readonly Step[] {
   const { topology, facts, after } = context
   if (!shares(spec)) return [...steps, ...(topology.prune ? takeAway(sharing(spec.hosts, facts), after) : [])]
   const former = topology.prune ? formerOnes(spec, facts).filter(host => topology.hosts[host]) : []
-  const leaving = takeAway(former, after)
-  const turns = turnsOf(spec, facts)
+  const removals = takeAway(former, after)
+  const order = turnsOf(spec, facts)
   return [
-    ...leaving,
+    ...removals,
     ...steps.map(step => {
       if (step.kind !== 'loadBalancer.configure') return step
-      const before = turns.hosts[turns.hosts.indexOf(step.host) - 1]
-      const needs = before === undefined ? leaving.slice(-1).map(({ id }) => id) : [shareId(before)]
+      const before = order.hosts[order.hosts.indexOf(step.host) - 1]
+      const needs = before === undefined ? removals.slice(-1).map(({ id }) => id) : [shareId(before)]
       return bound(context, spec, { ...step, needs: [...step.needs, ...needs] })
     }),
-    ...turns.hosts.map(host => share(context, spec, host, turns)),
+    ...order.hosts.map(host => share(context, spec, host, order)),
   ]
 }
 
-/** Who has shared the address, as the balancers' own configuration says, and is no balancer any more. */
+/** Returns hosts that keepalived's configuration still lists as peers but that are no longer balancers in the playbook. */
 export function formerOnes({ address, hosts }: SharingSpec, facts: Facts): readonly HostName[] {
-  const known = hosts.flatMap(host => {
+  const peers = hosts.flatMap(host => {
     const config = answerTo(askConfig(host), facts)
     return config?.ours ? config.peers : []
   })
-  return [...new Set(known)].filter(name => !address.members.some(({ host }) => host === name)).sort()
+  return [...new Set(peers)].filter(name => !address.members.some(({ host }) => host === name)).sort()
 }
 
-/** Hosts whose keepalived runbook has configured, who has the address last: so it does not move from one to the next when it is taken away. */
+/** Returns the hosts whose keepalived runbook has configured. The holder is last, so that the address does not move during removal. */
 export function sharing(hosts: readonly HostName[], facts: Facts): readonly HostName[] {
-  const ours = hosts.flatMap(host => {
+  const configuredHosts = hosts.flatMap(host => {
     const config = answerTo(askConfig(host), facts)
     return config?.ours ? [{ host, holds: config.holds }] : []
   })
-  return [...ours].sort((a, b) => Number(a.holds) - Number(b.holds)).map(({ host }) => host)
+  return [...configuredHosts].sort((a, b) => Number(a.holds) - Number(b.holds)).map(({ host }) => host)
 }
 
 const shareId = (host: HostName): string => `loadBalancer.address@${host}`
 const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex')
 
 /**
- * A balancer that listens on the shared address alone has to do so before it has it. And where another kind of balancer makes way, the address
- * moves first: keepalived starts again when the new one serves.
+ * Adapts a balancer's configure step to the shared address. Allows binding the address before the host holds it. If the balancer program is
+ * being replaced, stops keepalived meanwhile, so that the address moves to another host.
  */
 function bound({ facts }: Context, spec: SharingSpec, step: Step): Step {
   const { host } = step
@@ -160,14 +158,14 @@ function bound({ facts }: Context, spec: SharingSpec, step: Step): Step {
     : step.run
   const goal = isBound ? [...step.goal, fileIs(host, paths.bind, digestOf(text), '0644')] : step.goal
   const movesFirst = step.risk === 'interrupts' && answerTo(askConfig(host), facts)?.ours === true
-  const turn = (verb: string): Op => ({
+  const keepalivedOp = (verb: string): Op => ({
     exec: { argv: ['systemctl', verb, 'keepalived'] },
     timeoutSeconds: 60,
   })
-  return { ...step, goal, run: movesFirst ? [turn('stop'), ...run, turn('start')] : run }
+  return { ...step, goal, run: movesFirst ? [keepalivedOp('stop'), ...run, keepalivedOp('start')] : run }
 }
 
-function share({ topology, facts }: Context, spec: SharingSpec, host: HostName, turns: Turns): Step {
+function share({ topology, facts }: Context, spec: SharingSpec, host: HostName, order: Turns): Step {
   const { address } = spec
   const places = placesOf(address, facts)
   const text = keepalivedConfig(
@@ -181,13 +179,13 @@ function share({ topology, facts }: Context, spec: SharingSpec, host: HostName, 
     { path: paths.check, text: checkScript(spec.kind), mode: '0755' },
     { path: paths.unit, text: unitOrder(spec.kind), mode: '0644' },
   ]
-  const isFirst = turns.isNew && host === turns.holder
-  const words = [
+  const isFirst = order.isNew && host === order.holder
+  const args = [
     ...[address.ip, (bytesOf(address.ip) ?? []).join('.'), String(address.routerId)],
     places.get(host)?.interface ?? '',
   ]
-  const has: Check = { ...askHolding(address, host), is: { holds: true } }
-  const isJoining = host !== turns.holder && (turns.isNew || !answerTo(askConfig(host), facts))
+  const holdsAddress: Check = { ...askHolding(address, host), is: { holds: true } }
+  const isJoining = host !== order.holder && (order.isNew || !answerTo(askConfig(host), facts))
   const triesAddress = isJoining && !topology.accepts?.some(({ code }) => code === undeliveredPage.code)
   return {
     ...plain,
@@ -198,22 +196,22 @@ function share({ topology, facts }: Context, spec: SharingSpec, host: HostName, 
     host,
     needs: [`loadBalancer.configure@${host}`],
     run: [
-      ...files.map(one => ({ write: one.path, content: one.text, mode: one.mode })),
+      ...files.map(file => ({ write: file.path, content: file.text, mode: file.mode })),
       { write: paths.candidate, content: text, mode: '0644', replaces: paths.config },
       { exec: { argv: ['sh', '-c', test, 'runbook-keepalived-test', paths.candidate] }, timeoutSeconds: 30 },
       ...(isFirst
-        ? turns.stop.map(on => ({
+        ? order.stop.map(on => ({
             exec: { argv: ['systemctl', 'stop', 'keepalived'] },
             timeoutSeconds: 60,
             on,
           }))
         : []),
-      { exec: { argv: ['sh', '-c', activate, 'runbook-address-activate', ...words] }, timeoutSeconds: 120 },
-      ...(isFirst ? [{ await: [has], withinSeconds: 30 }] : []),
+      { exec: { argv: ['sh', '-c', activate, 'runbook-address-activate', ...args] }, timeoutSeconds: 120 },
+      ...(isFirst ? [{ await: [holdsAddress], withinSeconds: 30 }] : []),
     ],
     goal: [
       fileIs(host, paths.config, digestOf(text), '0644'),
-      ...files.map(one => fileIs(host, one.path, digestOf(one.text), one.mode)),
+      ...files.map(file => fileIs(host, file.path, digestOf(file.text), file.mode)),
       { fact: 'os.file', host, args: { path: paths.candidate }, is: null },
       serviceRuns(host, 'keepalived'),
       ...(triesAddress ? [{ ...askDelivery(spec, host), is: { isDropped: false } }] : []),
@@ -223,7 +221,7 @@ function share({ topology, facts }: Context, spec: SharingSpec, host: HostName, 
   }
 }
 
-/** Takes what they share away from hosts, one after another. */
+/** Returns steps that remove keepalived's configuration from the hosts, one at a time. */
 export function takeAway(hosts: readonly HostName[], needs: readonly string[]): readonly Step[] {
   const idOf = (host: HostName): string => `loadBalancer.addressGone@${host}`
   return hosts.map((host, i) => ({

@@ -8,15 +8,15 @@ export const rulePages: readonly RulePage[] = [
   {
     code: 'RB0631',
     severity: 'error',
-    title: 'The shared address is no address, or taken',
-    why: 'The balancers share an address of its own, which no host has by itself. A host that has it for good would go on answering for it.',
+    title: 'The shared address is invalid or belongs to a host',
+    why: 'The shared address moves between the balancers, so it must be a separate IP address. A host that has it as its own would keep answering for it.',
     fix: "Take a free IP address of the balancers' network.",
   },
   {
     code: 'RB0632',
     severity: 'warning',
     title: 'Only one balancer has the shared address',
-    why: 'Nobody takes the address over when that balancer fails.',
+    why: 'No other host can take over the shared address when the only balancer fails.',
     fix: 'Name a second host under `loadBalancer.hosts`.',
     acceptable: true,
   },
@@ -32,7 +32,7 @@ export const rulePages: readonly RulePage[] = [
 
 const find = finder(rulePages)
 
-/** What the playbook alone says about the address that balancers share. */
+/** Checks the shared address in the playbook, without contacting hosts. */
 export function rules({ hosts, loadBalancer: spec }: Topology): readonly Finding[] {
   if (!shares(spec)) return []
   const { address } = spec

@@ -1,21 +1,20 @@
 import { paths } from './keepalivedConfig.ts'
 
-/** Shell texts for the address that balancers share, each named by the word that follows it in argv. */
 
-/** Read-only. Word: the virtual address, which only pretended hosts look at. */
+/** Lists the host's IP addresses. The argument, the shared address, is used only by simulated hosts. */
 export const addresses = 'exec ip -o address show'
 
-/** Read-only. Words: NAME and the virtual address, which only pretended hosts look at. */
+/** Resolves a DNS name. Arguments: NAME IP. The shared address IP is used only by simulated hosts. */
 export const resolve = 'exec getent ahosts "$1"'
 
-/** Read-only: keepalived's configuration, and the addresses of the host. Exit 3: it has none. */
+/** Prints keepalived's configuration and the host's IP addresses. Exit 3: there is no configuration. */
 export const configured = `[ -e ${paths.config} ] || exit 3
 cat ${paths.config} && echo && ip -o address show`
 
 /**
- * hear INTERFACE SECONDS IP: a line for each virtual router that speaks there, 'heard', its number, and its addresses, each as its bytes with a
- * space after it. Then 'listened', where it could listen all the time: without it silence is no answer. An advertisement has 8 bytes, then the
- * addresses; in VRRP 2 a password follows.
+ * Shell function `hear INTERFACE SECONDS IP`, which listens for VRRP advertisements. Prints `heard ID ADDRESS…` for each virtual router, with
+ * addresses as dotted bytes. Prints `listened` if it could listen for the whole time. An advertisement has an 8-byte header, then the
+ * addresses, and in VRRP 2 an 8-byte password.
  */
 const HEAR = `hear() {
   case $3 in
@@ -37,8 +36,8 @@ const HEAR = `hear() {
 }`
 
 /**
- * used IP INTERFACE: 'yes' or 'no' when somebody or nobody there has the address. A datagram to it makes the kernel look for its owner, which tells
- * also of machines that answer no ping. An entry from before may be of one that is gone: then the kernel takes up to ten seconds.
+ * Shell function `used IP INTERFACE`, which prints 'yes' if another machine has the address and 'no' if none has. It triggers a neighbour
+ * lookup, which also finds machines that ignore ping. A stale neighbour entry can delay the answer by ten seconds.
  */
 const USED = `used() {
   bash -c 'echo >"/dev/udp/$0/9"' "$1" 2>/dev/null
@@ -54,7 +53,10 @@ const USED = `used() {
   done
 }`
 
-/** Read-only. Words: IP INTERFACE, the latter may be ''. Who else is there, before keepalived of ours is: whose machine it is, \`used\` and \`hear\`. */
+/**
+ * Prints the machine's vendor, whether IP is in use, and the virtual routers on the network. Prints only 'ours' if runbook has already set up
+ * keepalived for IP. Arguments: IP INTERFACE (may be empty).
+ */
 export const look = `set -u
 ip=$1 dev=$2
 if grep -qs "^# Written by runbook for .*: $ip\\. " ${paths.config}; then echo ours; exit; fi
@@ -68,17 +70,17 @@ echo "used $(used "$ip" "$dev")"
 hear "$dev" 3 "$ip"`
 
 /**
- * Word: a file. Releases before 2.0 cannot test a configuration. 2.2 ends its test by SIGTERM where scripts have a user of their own: it looks at them
- * as that user, and then takes whoever has started it for lost. So the test has root in that place.
+ * Tests a keepalived configuration file; releases before 2.0 cannot and are skipped. keepalived 2.2 kills its own test with SIGTERM if
+ * `script_user` is not root, so a copy with root is tested.
  */
 export const test = `keepalived --help 2>&1 | grep -q -e --config-test || exit 0
 trap 'rm -f "$1.test"' EXIT
 sed 's/^    script_user .*/    script_user root/' "$1" >"$1.test" && keepalived --config-test --use-file="$1.test"`
 
 /**
- * Words: IP, its bytes, ROUTER, INTERFACE. Puts the tested candidate in place and keepalived to work. Before it first starts it listens: no other virtual
- * router may have the number, and who has the address has to be heard, or both would have it. The candidate stays until keepalived has read it, so
- * a run that was cut off is seen to be unfinished. What stood there before and was not ours is kept beside it.
+ * Installs the tested candidate and starts or reloads keepalived. Arguments: IP BYTES ROUTER-ID INTERFACE.
+ * Before the first start, fails if another virtual router uses the ID, or if the address is in use and its owner sends no VRRP. The candidate
+ * is deleted last, so that an interrupted run is recognized as unfinished. Keeps a backup of a hand-written configuration.
  */
 export const activate = `set -u
 ip=$1 bytes=$2 id=$3 dev=$4
@@ -111,7 +113,7 @@ elif runs; then systemctl reload keepalived || exit 1
 else systemctl start keepalived || exit 1; fi
 rm -f "$new"`
 
-/** The address is gone from the host, and nothing of ours is left of it but the package. */
+/** Disables keepalived and deletes runbook's files for it. The package stays installed. */
 export const gone = `set -u
 systemctl disable --now keepalived || exit 1
 rm -f ${Object.values(paths).join(' ')}

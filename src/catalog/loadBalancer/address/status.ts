@@ -4,13 +4,13 @@ import { listCutOff } from './delivery.ts'
 import { askHolding } from './facts.ts'
 import type { SharingSpec } from './plan.ts'
 
-/** Who has the shared address: one balancer, when all is well. */
+/** Reports which balancer holds the shared address. Exactly one should. */
 export function status(spec: SharingSpec, facts: Facts): StatusRow {
   const { address, hosts } = spec
   const item = `load balancer: ${address.ip}`
-  const seen = hosts.map(host => ({ host, holds: answerTo(askHolding(address, host), facts)?.holds }))
-  const holders = seen.filter(({ holds }) => holds).map(({ host }) => host)
-  const unsure = seen.filter(({ holds }) => holds === undefined).map(({ host }) => host)
+  const answers = hosts.map(host => ({ host, holds: answerTo(askHolding(address, host), facts)?.holds }))
+  const holders = answers.filter(({ holds }) => holds).map(({ host }) => host)
+  const unknownHosts = answers.filter(({ holds }) => holds === undefined).map(({ host }) => host)
   if (holders.length > 1)
     return {
       item,
@@ -27,7 +27,7 @@ export function status(spec: SharingSpec, facts: Facts): StatusRow {
       detail: `${host} has it, but it cannot be reached from ${cutOff.join(', ')}`,
     }
   if (host !== undefined) return { item, host, state: 'ok', detail: `${host} has it` }
-  if (unsure.length > 0)
-    return { item, state: 'unknown', detail: `could not ask ${unsure.join(', ')}, and nobody else has it` }
+  if (unknownHosts.length > 0)
+    return { item, state: 'unknown', detail: `could not ask ${unknownHosts.join(', ')}, and nobody else has it` }
   return { item, state: 'degraded', detail: 'no balancer has it' }
 }

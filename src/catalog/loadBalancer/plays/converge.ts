@@ -2,7 +2,7 @@ import type { Play } from '../../product.ts'
 import { external } from './external.ts'
 import { managed } from './managed.ts'
 
-/** The balancer comes last: nothing is sent to a replica before it is whole. */
+/** Plans the load balancer. It runs after the products, so that no client reaches a replica that is not ready. */
 export const converge: Play = context => {
   const { loadBalancer } = context.topology
   if (!loadBalancer) return []

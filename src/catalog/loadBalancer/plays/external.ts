@@ -4,7 +4,7 @@ import { plain } from '../../os/steps.ts'
 import { filled, listed, named } from '../facts.ts'
 import { type ExternalSpec, isMain, type Pool, pools } from '../pools.ts'
 
-/** Members enter a balancer that somebody else owns, by the playbook's commands, and only those its list does not name. */
+/** Plans adding each member to an external balancer with the playbook's `add` command. */
 export function external(context: Context, spec: ExternalSpec): readonly Step[] {
   return pools(context.topology)
     .filter(isMain)

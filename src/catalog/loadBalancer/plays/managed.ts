@@ -12,7 +12,7 @@ import { haproxySet, makeWay } from '../scripts.ts'
 
 const section = 'Load balancer'
 
-/** Package, then configuration, tested by the balancer itself before it replaces the old one; then the address that they share. */
+/** Plans installing and configuring each balancer host, and then the shared address. */
 export function managed(context: Context, spec: ManagedSpec): readonly Step[] {
   const steps = spec.hosts.flatMap(host => [install(context, spec, host), configure(context, spec, host)])
   return withAddress(context, spec, steps)
@@ -40,36 +40,36 @@ function install(context: Context, spec: ManagedSpec, host: HostName): Step {
   }
 }
 
-/** Ops that write the candidate, let the balancer test it, and put it to work. @param instead the service that has its ports until then */
-export function activate(made: Rendered, on?: HostName, instead?: string): readonly Op[] {
-  const where = on === undefined ? {} : { on }
-  const script = made.service === 'haproxy' ? haproxyActivate : nginxActivate
-  const words = ['sh', '-c', script, `runbook-${made.service}-activate`]
+/**
+ * Returns operations that write, test and load a configuration.
+ * @param replacedService a balancer service that holds the ports and must stop first
+ */
+export function activate(rendering: Rendered, on?: HostName, replacedService?: string): readonly Op[] {
+  const target = on === undefined ? {} : { on }
+  const script = rendering.service === 'haproxy' ? haproxyActivate : nginxActivate
+  const activateCommand = ['sh', '-c', script, `runbook-${rendering.service}-activate`]
   return [
-    ...(made.files ?? []).map(({ path, text, mode }) => ({ write: path, content: text, mode, ...where })),
-    { write: made.candidate, content: made.text, mode: '0644', replaces: made.config, ...where },
-    { exec: { argv: made.test }, timeoutSeconds: 30, ...where },
+    ...(rendering.files ?? []).map(({ path, text, mode }) => ({ write: path, content: text, mode, ...target })),
+    { write: rendering.candidate, content: rendering.text, mode: '0644', replaces: rendering.config, ...target },
+    { exec: { argv: rendering.test }, timeoutSeconds: 30, ...target },
     {
       exec: {
-        argv: instead === undefined ? words : ['sh', '-c', makeWay, 'runbook-make-way', instead, ...words],
+        argv: replacedService === undefined ? activateCommand : ['sh', '-c', makeWay, 'runbook-make-way', replacedService, ...activateCommand],
       },
       timeoutSeconds: 240,
-      ...where,
+      ...target,
     },
   ]
 }
 
-/**
- * One step, so that what is planned is what runs: HAProxy takes its servers as up the moment it has read them. Every member
- * is put back that somebody had taken out. NGINX cannot tell which of its servers work; the push through it at the end does.
- */
+/** Builds the step that loads the configuration, re-enables drained servers and, if the program reports server health, waits until all are up. */
 function configure(context: Context, spec: ManagedSpec, host: HostName): Step {
-  const made = rendered(context.topology, spec)
-  const all = pools(context.topology)
-  const servers = all.flatMap(pool => pool.servers.map(server => `${pool.name}/${server.host}`))
-  const up = spec.kind === 'haproxy' ? [serversAre(host, all, 'up')] : []
+  const rendering = rendered(context.topology, spec)
+  const allPools = pools(context.topology)
+  const servers = allPools.flatMap(pool => pool.servers.map(server => `${pool.name}/${server.host}`))
+  const up = spec.kind === 'haproxy' ? [serversAre(host, allPools, 'up')] : []
   const ready = ['sh', '-c', haproxySet, 'runbook-haproxy-set', 'ready', ...servers]
-  const hosts = notServing(context.facts, host, all)
+  const hosts = notServing(context.facts, host, allPools)
   const other = askOther(spec, host)
   const isOther = !!answerTo(other, context.facts)
   const before = spec.kind === 'haproxy' ? 'nginx' : 'haproxy'
@@ -82,11 +82,11 @@ function configure(context: Context, spec: ManagedSpec, host: HostName): Step {
     host,
     needs: [`loadBalancer.install@${host}`],
     run: [
-      ...activate(made, undefined, isOther ? before : undefined),
+      ...activate(rendering, undefined, isOther ? before : undefined),
       ...(spec.kind === 'haproxy' ? [{ exec: { argv: ready }, timeoutSeconds: 30 }] : []),
       ...(up.length > 0 ? [{ await: up, withinSeconds: 120 }] : []),
     ],
-    goal: [...activeChecks(host, spec, made), ...up, ...(isOther ? [{ ...other, is: null }] : [])],
+    goal: [...activeChecks(host, spec, rendering), ...up, ...(isOther ? [{ ...other, is: null }] : [])],
     ...(isOther && { risk: 'interrupts' }),
     ...(up.length > 0 && hosts.length > 0 && { mayFollow: { checks: up, hosts } }),
     withinSeconds: 30,
@@ -94,16 +94,12 @@ function configure(context: Context, spec: ManagedSpec, host: HostName): Step {
   }
 }
 
-/**
- * Hosts of servers to which a HAProxy of ours does not send now: by its own checks it does again once they serve. One that somebody
- * took out stays out, and one that is not in its configuration yet comes with the configuration: both are this step's work, unless
- * another step changes the replica and puts it in.
- */
-function notServing(facts: Facts, lb: HostName, all: readonly Pool[]): readonly HostName[] {
-  const seen = answerTo(askHaproxy(lb), facts)
-  if (!seen) return []
-  const out = all.flatMap(({ name, servers }) =>
-    servers.filter(({ host }) => seen.servers[name]?.[host] !== 'up'),
+/** Returns the hosts that the running balancer does not report as up: unhealthy, drained or not yet configured. */
+function notServing(facts: Facts, balancer: HostName, allPools: readonly Pool[]): readonly HostName[] {
+  const running = answerTo(askHaproxy(balancer), facts)
+  if (!running) return []
+  const notUp = allPools.flatMap(({ name, servers }) =>
+    servers.filter(({ host }) => running.servers[name]?.[host] !== 'up'),
   )
-  return [...new Set(out.map(({ host }) => host))].sort()
+  return [...new Set(notUp.map(({ host }) => host))].sort()
 }

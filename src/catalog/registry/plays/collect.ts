@@ -13,15 +13,12 @@ import { isRestartFinished } from '../wanted.ts'
 import { COVERED_WITHIN_SECONDS, memberStep, outOfService, restartUntil } from './member.ts'
 
 const section = 'Garbage collection'
-/** Object stores with many images take hours. */
+/** Timeout for garbage collection, which takes hours in a large object store. */
 const LIMIT_SECONDS = 12 * 3600
-/** What was deleted is nobody's, and a member that takes pushes stays as it is: a way back goes past both. */
+/** An empty undo, for steps that a rollback can skip: deleting garbage and re-enabling pushes. */
 const NOTHING: Change = { run: [], goal: [], withinSeconds: 0 }
 
-/**
- * Layers that no image names are deleted while nobody can push: the collector takes those of a push under way for garbage. Every member
- * refuses pushes before it begins, and takes them again afterwards. Pulls go on.
- */
+/** Makes all members read-only, collects garbage, and re-enables pushes. The collector would otherwise delete the layers of running pushes. */
 export const collect: Play = context => {
   const { registry } = context.topology
   const [first] = registry?.hosts ?? []
@@ -34,7 +31,7 @@ export const collect: Play = context => {
   return [...steps, ...open(context, registry, needs())]
 }
 
-/** Has every member take pushes again, one after another. */
+/** Returns steps that make the members writable again, one at a time. */
 export function open(context: Context, spec: RegistrySpec, after: readonly StepId[]): readonly Step[] {
   let needs = after
   return spec.hosts.map((host, i) => {
@@ -49,27 +46,27 @@ export function open(context: Context, spec: RegistrySpec, after: readonly StepI
   })
 }
 
-/** It runs, and refuses pushes. */
+/** Builds a check that the member is running in read-only mode. */
 export function isClosed(spec: RegistrySpec, host: HostName): Check {
   return { ...askMember(spec, host), is: { loaded: true, readOnly: true, serves: true } }
 }
 
-/** Has a member refuse pushes, while pulls go on. */
+/** Builds the step that restarts a member in read-only mode. */
 export function close(context: Context, spec: RegistrySpec, host: HostName, needs: readonly StepId[]): Step {
   const { topology, facts } = context
   const order = rolloutOrder(topology, spec, facts)
   const restart = (isReadOnly: boolean): Change => {
     const { path, mode, content } = configFile(topology, spec, isReadOnly)
     const balancers = balancerOpsFor(topology, spec, facts, order, host)
-    const answers = { ...askMember(spec, host), is: { loaded: true, readOnly: isReadOnly, serves: true } }
+    const readyCheck = { ...askMember(spec, host), is: { loaded: true, readOnly: isReadOnly, serves: true } }
     return {
-      run: outOfService(balancers, [{ write: path, content, mode }, ...restartUntil(answers)]),
-      goal: [fileSays({ path, mode }, content, host), answers, isRestartFinished(host)],
+      run: outOfService(balancers, [{ write: path, content, mode }, ...restartUntil(readyCheck)]),
+      goal: [fileSays({ path, mode }, content, host), readyCheck, isRestartFinished(host)],
       withinSeconds: 30,
     }
   }
   const isOut = order.some(member => member.host === host && member.state === 'out')
-  const cover = isOut ? [] : isCovered(topology, spec, facts, order, host)
+  const otherMemberChecks = isOut ? [] : isCovered(topology, spec, facts, order, host)
   return {
     ...plain,
     ...restart(true),
@@ -79,7 +76,7 @@ export function close(context: Context, spec: RegistrySpec, host: HostName, need
     section,
     host,
     needs,
-    requires: cover.map(check => ({ ...check, withinSeconds: COVERED_WITHIN_SECONDS })),
+    requires: otherMemberChecks.map(check => ({ ...check, withinSeconds: COVERED_WITHIN_SECONDS })),
     risk: 'interrupts',
     takes: { p50Seconds: 5, p90Seconds: 70 },
     undo: restart(false),
@@ -96,8 +93,8 @@ function sweep({ topology }: Context, spec: RegistrySpec, host: HostName, needs:
     section,
     host,
     needs,
-    // One that takes pushes would lose them.
-    requires: spec.hosts.map(one => isClosed(spec, one)),
+    // A push to a writable member could lose its layers to the collector.
+    requires: spec.hosts.map(member => isClosed(spec, member)),
     run: [
       {
         exec: {

@@ -15,8 +15,8 @@ import { pruneMembers } from './remove.ts'
 const section = 'Registry'
 
 /**
- * Packages, images and mounts on all hosts at once, then one member after the other: a configuration that does not work costs one member,
- * and the others go on as they are. Former members stop last.
+ * Prepares packages, images and mounts on all hosts in parallel, then restarts members one at a time, so that a bad configuration breaks only
+ * one member. Former members are stopped last.
  */
 export const converge: Play = context => {
   const { topology, facts } = context
@@ -36,7 +36,7 @@ export const converge: Play = context => {
   return [...prepared, ...members, ...pruneMembers({ ...context, after: needs })]
 }
 
-/** Mounts the NFS export for good. A mount that is in use and has to change is renewed in its member's own turn. */
+/** Plans a permanent mount of the NFS export. An existing mount that must change is remounted during the member's restart instead. */
 function mount({ topology, facts, after }: Context, host: HostName): readonly Step[] {
   const wanted = nfsMount(topology, host)
   if (wanted === undefined || outdatedExport(topology, facts, host) !== undefined) return []
@@ -70,7 +70,7 @@ function install({ after }: Context, { version }: RegistrySpec, host: HostName):
   }
 }
 
-/** The image is there before its host leaves the balancer. Undefined: the registry is a package. */
+/** Builds the step that pulls the image before the member is drained. Returns undefined if the registry is installed as a package. */
 function pull({ topology, after }: Context, spec: RegistrySpec, host: HostName): Step | undefined {
   const { image, version, users } = spec
   if (image === undefined) return undefined

@@ -29,30 +29,33 @@ import {
 } from '../scripts.ts'
 import { answersAsWanted, memberChecks, memberFiles } from '../wanted.ts'
 
-/** A member's turn in a rolling change. */
+/** A member's position in a rolling change. */
 export interface Turn {
   readonly host: HostName
-  /** The member whose turn was before. Its test image has to come through this member. */
+  /** The member restarted before this one. Its test image must be readable through this member. */
   readonly previous: HostName | undefined
-  /** As `balancerOpsFor` takes it. */
+  /** All members in restart order; empty if all have the same settings. */
   readonly order: readonly MemberState[]
   readonly needs: readonly StepId[]
 }
 
-/** A member that has just been put back is seen as up after a few health checks. */
+/** Time allowed for the balancer's health checks to mark a re-enabled member as up. */
 export const COVERED_WITHIN_SECONDS = 30
 
-/** Restarts a member as the playbook says. It gets clients again only when a push through it has worked and it sees the others' images. */
+/**
+ * Builds the step that updates and restarts a member. The member gets clients again only after a test push and a pull of the previous member's
+ * image.
+ */
 export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): Step {
   const { topology, facts } = context
   const { host, previous, order, needs } = turn
-  const own = order.find(member => member.host === host)
+  const current = order.find(member => member.host === host)
   const balancers = balancerOpsFor(topology, spec, facts, order, host)
   const isMirror = spec.mirrorOf !== undefined
   const seesPrevious = previous === undefined || isMirror ? [] : [sees(topology, spec, host, previous)]
   const remount = outdatedExport(topology, facts, host) && nfsMount(topology, host)?.change
-  const cover = own?.state === 'serving' ? isCovered(topology, spec, facts, order, host) : []
-  const isFelt = own?.state === 'serving' && (cover.length === 0 || isIncompatible(spec, own))
+  const otherMemberChecks = current?.state === 'serving' ? isCovered(topology, spec, facts, order, host) : []
+  const interruptsClients = current?.state === 'serving' && (otherMemberChecks.length === 0 || isIncompatible(spec, current))
   return {
     ...plain,
     id: `registry.member@${host}`,
@@ -61,7 +64,7 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): St
     section: 'Registry',
     host,
     needs,
-    requires: cover.map(check => ({ ...check, withinSeconds: COVERED_WITHIN_SECONDS })),
+    requires: otherMemberChecks.map(check => ({ ...check, withinSeconds: COVERED_WITHIN_SECONDS })),
     run: [
       ...requireUpstream(spec),
       ...(spec.image === undefined ? [scriptOp(accountScript, 'account', [String(spec.uid)])] : []),
@@ -77,7 +80,7 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): St
         ...installFiles(context, spec, host),
         ...restartUntil(answersAsWanted(spec, host)),
         ...(isMirror ? pullThroughMirror(spec) : [pushTestImage(topology, spec, host)]),
-        // A client of a network file system may hold an old listing for up to a minute.
+        // An NFS client may cache a directory listing for up to a minute.
         ...(seesPrevious.length === 0 ? [] : [{ await: seesPrevious, withinSeconds: 90 }]),
       ]),
     ],
@@ -85,22 +88,19 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): St
       ...(remount ? remount.goal : []),
       ...memberChecks(topology, spec, host),
       ...seesPrevious,
-      ...(own?.state === 'done' ? isInService(topology, facts, host, ['registry']) : balancers.inService),
+      ...(current?.state === 'done' ? isInService(topology, facts, host, ['registry']) : balancers.inService),
     ],
-    ...(own?.state !== 'done' && balancers.leaves.length > 0 && { leaves: balancers.leaves }),
-    ...(isFelt && { risk: 'interrupts' }),
+    ...(current?.state !== 'done' && balancers.leaves.length > 0 && { leaves: balancers.leaves }),
+    ...(interruptsClients && { risk: 'interrupts' }),
     withinSeconds: 30,
     takes: { p50Seconds: RESTART_SECONDS, p90Seconds: 90 },
   }
 }
 
-/** Typical time of one member's turn. */
+/** Typical duration of one member's restart. */
 export const RESTART_SECONDS = 8
 
-/**
- * Does `work` while the member gets no clients. A file on the host marks the restart as unfinished until the member is back, so that no later
- * run takes a member for done that has its new files and never proved itself.
- */
+/** Wraps `work` in draining and re-enabling the member. A marker file exists meanwhile, so that a later run detects an interrupted restart. */
 export function outOfService({ takeOut, putBack }: BalancerOps, work: readonly Op[]): readonly Op[] {
   return [
     scriptOp(beginRestartScript, 'begin'),
@@ -111,10 +111,10 @@ export function outOfService({ takeOut, putBack }: BalancerOps, work: readonly O
   ]
 }
 
-export function restartUntil(answers: Check): readonly Op[] {
+export function restartUntil(readyCheck: Check): readonly Op[] {
   return [
     scriptOp(startScript, 'start', [], { timeoutSeconds: 150 }),
-    { await: [answers], withinSeconds: 60 },
+    { await: [readyCheck], withinSeconds: 60 },
   ]
 }
 

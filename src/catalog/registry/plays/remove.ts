@@ -8,11 +8,11 @@ import { askBelongs, hostsToPrune, markedFormerMembers } from '../former.ts'
 import { copyOf, paths } from '../paths.ts'
 import { removeScript, scriptOp } from '../scripts.ts'
 
-/** Members stop for good, all at once. Packages, mounts and images stay, wherever they are. */
+/** Plans stopping and disabling all members in parallel. Packages, mounts and images are kept. */
 export const removeMembers: Play = context =>
   (context.topology.registry?.hosts ?? []).map(host => removeStep(context, host))
 
-/** With `--prune`, stops the registry on hosts that are no members any more, and deletes their markers in the shared folder. */
+/** With `--prune`, stops the registry on former members and deletes their markers in the shared folder. */
 export const pruneMembers: Play = context => {
   const { topology, facts } = context
   const folder = folderOf(topology.storage)
@@ -21,7 +21,7 @@ export const pruneMembers: Play = context => {
   return hostsToPrune(topology).flatMap(host => {
     const belongs = answerTo(askBelongs(topology, host), facts)
     const isMarked = folder !== undefined && member !== undefined && marked.includes(host)
-    // A host that could not be asked may still run its registry.
+    // Keep the marker of a host that did not answer, since its registry may still be running.
     if (belongs === undefined || (belongs !== true && !isMarked)) return []
     const step = removeStep(context, host)
     const marker = `${folder ?? ''}/.runbook-${topology.name}.${host}`

@@ -9,9 +9,8 @@ import { directTarget, replicaHosts, type Target, writeCommand } from '../target
 const section = 'Shared storage'
 
 /**
- * Proves before the first replica exists that all replica hosts look at one and the same storage: each writes a marker of
- * its own, then each must see everybody's. Nothing is emitted where there is no direct way (see `directTarget`); then
- * the registry itself proves it at the end.
+ * Plans a test that all replica hosts share one storage: each host writes a marker, then each must see all markers. Plans nothing if hosts
+ * cannot access the storage directly; the final push through the registry tests it then.
  */
 export const converge: Play = context => {
   const { topology } = context
@@ -35,7 +34,7 @@ export const converge: Play = context => {
   ]
 }
 
-/** S3 is proved with curl's own signing, which old systems lack. Unknown is taken as able: the step then says what is missing. */
+/** False if the storage is S3 and a host's curl is known to be too old to sign requests. */
 export function provable({ topology, facts }: Pick<Context, 'topology' | 'facts'>, target: Target): boolean {
   if (target.kind !== 's3') return true
   return !replicaHosts(topology).some(host => {
@@ -95,7 +94,7 @@ function prove(context: Context, target: Target, host: HostName, needs: readonly
     section,
     host,
     needs,
-    // Client caches of shared directories hold a listing for up to a minute.
+    // An NFS client may cache a directory listing for up to a minute.
     run: [{ await: goal, withinSeconds: 90 }],
     goal,
     withinSeconds: 10,
