@@ -8,10 +8,10 @@ import {
   keepalivedConfig,
   paths as keepalivedPaths,
 } from '../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
-import { checkScript, haproxyStatusFrontend } from '../../src/catalog/loadBalancer/address/checks.ts'
+import { checkScript } from '../../src/catalog/loadBalancer/address/checks.ts'
 import { placesOf } from '../../src/catalog/loadBalancer/address/plan.ts'
 import { test as testKeepalived } from '../../src/catalog/loadBalancer/address/scripts.ts'
-import { haproxyConfig, haproxyPaths } from '../../src/catalog/loadBalancer/haproxyConfig.ts'
+import { haproxyConfig, haproxyPaths, haproxyStatusFrontend } from '../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { nginxConfig } from '../../src/catalog/loadBalancer/nginxConfig.ts'
 import { pools } from '../../src/catalog/loadBalancer/pools.ts'
 import { file, machine } from '../../src/catalog/os/facts.ts'

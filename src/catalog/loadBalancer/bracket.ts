@@ -1,11 +1,12 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { answerTo, ask, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askBalancer, askHaproxy, askMembers, filled, listed, named, serversAre } from './facts.ts'
+import { askBalancer, askMembers, filled, listed, named, serversAre } from './facts.ts'
 import { activate } from './plays/managed.ts'
-import { type ExternalSpec, isMain, type Pool, pools } from './pools.ts'
+import { type ExternalSpec, isMain, type ManagedSpec, type Pool, pools } from './pools.ts'
 import { activeChecks, rendered } from './rendered.ts'
-import { haproxyIdle, haproxySet } from './scripts.ts'
+import type { RuntimeApi } from './program.ts'
+import { findRuntimeApi, programs } from './programs.ts'
 
 /**
  * Returns operations that drain a host from every pool of the playbook: through the balancer's runtime API, by reloading with the server
@@ -16,15 +17,20 @@ export function drain(topology: Topology, host: HostName): readonly Op[] {
 }
 
 export function isMember(topology: Topology, host: HostName): boolean {
-  return pools(topology).some(pool => pool.servers.some(server => server.host === host))
+  return listPoolsOfHost(topology, host).length > 0
+}
+
+function listPoolsOfHost(topology: Topology, host: HostName): readonly Pool[] {
+  return pools(topology).filter(pool => pool.servers.some(server => server.host === host))
 }
 
 /** Returns checks that the host is drained. Empty if the balancer does not report server states. */
 export function isDrained(topology: Topology, host: HostName): readonly Check[] {
   const spec = topology.loadBalancer
-  if (spec?.kind !== 'haproxy') return []
-  const hostPools = pools(topology).filter(pool => pool.servers.some(server => server.host === host))
-  return spec.hosts.map(on => serversAre(on, hostPools, 'drain', host))
+  const runtime = spec && findRuntimeApi(spec)
+  if (!runtime || spec.kind === 'external') return []
+  const hostPools = listPoolsOfHost(topology, host)
+  return spec.hosts.map(on => serversAre(runtime, on, hostPools, 'drain', host))
 }
 
 /** Returns operations that re-enable a drained host and, if the balancer reports server states, wait until the host is up. */
@@ -34,23 +40,20 @@ export function enable(topology: Topology, host: HostName): readonly Op[] {
 
 function turn(topology: Topology, host: HostName, direction: 'in' | 'out'): readonly Op[] {
   const spec = topology.loadBalancer
-  const hostPools = pools(topology).filter(pool => pool.servers.some(server => server.host === host))
+  const hostPools = listPoolsOfHost(topology, host)
   if (!spec || hostPools.length === 0) return []
   if (spec.kind === 'external') {
     return hostPools.filter(isMain).flatMap(pool => byCommand(spec, pool, host, direction))
   }
+  const { runtime } = programs[spec.kind]
   return spec.hosts.flatMap((on): readonly Op[] => {
-    if (spec.kind === 'nginx') return activate(rendered(topology, spec, direction === 'out' ? [host] : []), on)
+    if (!runtime) return activate(rendered(topology, spec, direction === 'out' ? [host] : []), on)
     const servers = hostPools.map(pool => `${pool.name}/${host}`)
     const state = direction === 'out' ? 'drain' : 'ready'
     return [
+      { ...runtime.setState(state, servers), on },
       {
-        exec: { argv: ['sh', '-c', haproxySet, 'runbook-haproxy-set', state, ...servers] },
-        timeoutSeconds: 30,
-        on,
-      },
-      {
-        await: [serversAre(on, hostPools, direction === 'out' ? 'drain' : 'up', host)],
+        await: [serversAre(runtime, on, hostPools, direction === 'out' ? 'drain' : 'up', host)],
         withinSeconds: direction === 'out' ? 10 : 120,
       },
     ]
@@ -60,9 +63,7 @@ function turn(topology: Topology, host: HostName, direction: 'in' | 'out'): read
 function byCommand(spec: ExternalSpec, pool: Pool, host: HostName, direction: 'in' | 'out'): readonly Op[] {
   const server = pool.servers.find(candidate => candidate.host === host)
   if (!server) return []
-  const args = filled(direction === 'in' ? spec.add : spec.remove, { product: pool.product, ...server })
-  const argv = named(direction === 'in' ? 'add' : 'remove', pool.product, host, args)
-  const op: Op = { exec: { argv }, timeoutSeconds: 120, on: spec.host }
+  const op = byWords(spec, direction === 'in' ? 'add' : 'remove', { product: pool.product, ...server }, host)
   return direction === 'in' ? [op, { await: [listed(spec, pool.product, host)], withinSeconds: 60 }] : [op]
 }
 
@@ -84,24 +85,15 @@ export function takeOut(
     return externalMembers(topology, spec, facts, host, products).map(member =>
       byWords(spec, 'remove', member, host),
     )
+  const { runtime } = programs[spec.kind]
   return spec.hosts.flatMap((on): readonly Op[] => {
-    if (spec.kind === 'nginx')
-      return knownToNginx(topology, facts, on, host, products) ? activate(rendered(topology, spec, [host]), on) : []
-    const servers = knownServers(facts, on, host, products)
+    if (!runtime)
+      return knownToNginx(topology, spec, facts, on, host, products) ? activate(rendered(topology, spec, [host]), on) : []
+    const servers = knownServers(runtime, facts, on, host, products)
     if (servers.length === 0) return []
     return [
-      {
-        exec: { argv: ['sh', '-c', haproxySet, 'runbook-haproxy-set', 'drain', ...servers] },
-        timeoutSeconds: 30,
-        on,
-      },
-      {
-        exec: {
-          argv: ['sh', '-c', haproxyIdle, 'runbook-haproxy-idle', String(TRANSFERS_SECONDS), ...servers],
-        },
-        timeoutSeconds: TRANSFERS_SECONDS + 30,
-        on,
-      },
+      { ...runtime.setState('drain', servers), on },
+      { ...runtime.waitUntilIdle(servers, TRANSFERS_SECONDS), on },
     ]
   })
 }
@@ -120,24 +112,21 @@ export function putBack(
       byWords(spec, 'add', member, host),
       { await: [listed(spec, member.product, host)], withinSeconds: 60 },
     ])
+  const { runtime } = programs[spec.kind]
   return spec.hosts.flatMap((on): readonly Op[] => {
-    if (spec.kind === 'nginx')
-      return knownToNginx(topology, facts, on, host, products) ? activate(rendered(topology, spec), on) : []
-    const servers = knownServers(facts, on, host, products)
+    if (!runtime)
+      return knownToNginx(topology, spec, facts, on, host, products) ? activate(rendered(topology, spec), on) : []
+    const servers = knownServers(runtime, facts, on, host, products)
     if (servers.length === 0) return []
     // Do not wait for servers that were already down before the drain.
-    const serverStates = answerTo(askHaproxy(on), facts)?.servers
+    const serverStates = answerTo(ask(runtime.fact, on), facts)?.servers
     const up = servers
       .map(server => server.split('/')[0] ?? '')
       .filter(pool => serverStates?.[pool]?.[host] !== 'down')
     const expected = Object.fromEntries(up.map(pool => [pool, { [host]: 'up' }]))
-    const servesAgain: Check = { ...askHaproxy(on), is: { servers: expected } }
+    const servesAgain: Check = { ...ask(runtime.fact, on), is: { servers: expected } }
     return [
-      {
-        exec: { argv: ['sh', '-c', haproxySet, 'runbook-haproxy-set', 'ready', ...servers] },
-        timeoutSeconds: 30,
-        on,
-      },
+      { ...runtime.setState('ready', servers), on },
       ...(up.length === 0 ? [] : [{ await: [servesAgain], withinSeconds: 120 }]),
     ]
   })
@@ -154,30 +143,32 @@ export function isInService(
   products: readonly Front[] = ['dtr'],
 ): readonly Check[] {
   const spec = topology.loadBalancer
-  if (spec === undefined || spec.kind === 'nginx') return []
+  if (spec === undefined) return []
   if (spec.kind === 'external')
     return products
       .filter(product => Object.keys(answerTo(askMembers(spec, product), facts) ?? {}).length > 0)
       .map(product => listed(spec, product, host))
+  const { runtime } = programs[spec.kind]
+  if (!runtime) return []
   return spec.hosts.flatMap((on): readonly Check[] => {
-    const names = knownServers(facts, on, host, products)
+    const names = knownServers(runtime, facts, on, host, products)
       .map(server => server.split('/')[0] ?? '')
-      .filter(pool => !isCutOff(spec.hosts, facts, on, pool))
+      .filter(pool => !isCutOff(runtime, spec.hosts, facts, on, pool))
     const servers = Object.fromEntries(names.map(pool => [pool, { [host]: 'up' }]))
-    return names.length === 0 ? [] : [{ ...askHaproxy(on), is: { servers } }]
+    return names.length === 0 ? [] : [{ ...ask(runtime.fact, on), is: { servers } }]
   })
 }
 
 /** True if this balancer reaches no server of the pool while another balancer does. Waiting for a server to come up there is pointless. */
-export function isCutOff(balancers: readonly HostName[], facts: Facts, on: HostName, pool: string): boolean {
+export function isCutOff(runtime: RuntimeApi, balancers: readonly HostName[], facts: Facts, on: HostName, pool: string): boolean {
   const reachesAny = (balancer: HostName): boolean =>
-    Object.values(answerTo(askHaproxy(balancer), facts)?.servers[pool] ?? {}).includes('up')
+    Object.values(answerTo(ask(runtime.fact, balancer), facts)?.servers[pool] ?? {}).includes('up')
   return !reachesAny(on) && balancers.some(reachesAny)
 }
 
 /** Returns `pool/host` for each pool of the running balancer that has the host. Sorted, so that live and saved facts give the same plan. */
-function knownServers(facts: Facts, on: HostName, host: HostName, products: readonly Front[]): readonly string[] {
-  return Object.entries(answerTo(askHaproxy(on), facts)?.servers ?? {})
+function knownServers(runtime: RuntimeApi, facts: Facts, on: HostName, host: HostName, products: readonly Front[]): readonly string[] {
+  return Object.entries(answerTo(ask(runtime.fact, on), facts)?.servers ?? {})
     .filter(([pool, states]) => products.some(product => pool.startsWith(product)) && states[host] !== undefined)
     .map(([pool]) => `${pool}/${host}`)
     .sort()
@@ -186,16 +177,15 @@ function knownServers(facts: Facts, on: HostName, host: HostName, products: read
 /** For balancers that do not report their servers: true if the balancer is running and the playbook suggests that it serves the host. */
 function knownToNginx(
   topology: Topology,
+  spec: ManagedSpec,
   facts: Facts,
   on: HostName,
   host: HostName,
   products: readonly Front[],
 ): boolean {
-  if (!answerTo(askBalancer('nginx', on), facts)) return false
+  if (!answerTo(askBalancer(spec.kind, on), facts)) return false
   if (products.every(product => product === 'dtr')) return topology.loadBalancer?.dtr !== undefined
-  return pools(topology).some(
-    pool => products.includes(pool.product) && pool.servers.some(server => server.host === host),
-  )
+  return listPoolsOfHost(topology, host).some(pool => products.includes(pool.product))
 }
 
 interface ExternalMember {
@@ -228,20 +218,17 @@ export function renew(topology: Topology, facts: Facts, host: HostName): readonl
   const spec = topology.loadBalancer
   if (!spec?.dtr) return []
   if (spec.kind === 'external') return enable(topology, host)
+  const { runtime } = programs[spec.kind]
   return spec.hosts.flatMap((on): readonly Op[] => {
     if (!answerTo(askBalancer(spec.kind, on), facts)) return []
     const reload = activate(rendered(topology, spec), on)
-    if (spec.kind === 'nginx') return reload
-    const hostPools = pools(topology).filter(pool => pool.servers.some(server => server.host === host))
+    if (!runtime) return reload
+    const hostPools = listPoolsOfHost(topology, host)
     const servers = hostPools.map(pool => `${pool.name}/${host}`)
     return [
       ...reload,
-      {
-        exec: { argv: ['sh', '-c', haproxySet, 'runbook-haproxy-set', 'ready', ...servers] },
-        timeoutSeconds: 30,
-        on,
-      },
-      { await: [serversAre(on, hostPools, 'up', host)], withinSeconds: 120 },
+      { ...runtime.setState('ready', servers), on },
+      { await: [serversAre(runtime, on, hostPools, 'up', host)], withinSeconds: 120 },
     ]
   })
 }

@@ -1,98 +1,9 @@
-import { ask, type Fact, type Question } from '../../plan/fact.ts'
+import { answerTo, ask, type Fact, type Facts, type Question } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
-import { nginxPaths } from './nginxConfig.ts'
+import { haproxy } from './haproxy.ts'
 import type { ExternalSpec, ManagedSpec, Pool } from './pools.ts'
-import { haproxyState } from './scripts.ts'
-
-/** State of a server as the balancer reports it. 'none' means that the server has no health check. */
-export type ServerState = 'up' | 'down' | 'drain' | 'maint' | 'none'
-
-/** Identifies the configuration that a running balancer has loaded. */
-type Loaded = { readonly description: string }
-
-/** Server states by pool and host. */
-export type Servers = { readonly [pool: string]: { readonly [host: HostName]: ServerState } }
-
-/** Address and port of each server, by pool and host. Servers whose name has never resolved are missing. */
-type Endpoints = {
-  readonly [pool: string]: { readonly [host: HostName]: { readonly address: string; readonly port: number } }
-}
-
-type RunningHaproxy = Loaded & {
-  readonly servers: Servers
-  readonly endpoints?: Endpoints
-  /** Number of restarts, present only during a crash loop. The description and servers are then empty. */
-  readonly restarts?: number
-}
-
-export const haproxy: Fact<RunningHaproxy> = {
-  name: 'loadBalancer.haproxy',
-  subject: (_, host) => `HAProxy on ${host}`,
-  about:
-    'What the running HAProxy has loaded, from its runtime socket: {description, servers: {pool: {host: up|down|drain|maint|none}}, endpoints: {pool: {host: {address, port}}}}. While it keeps crashing: {restarts} and no servers. null: no HAProxy of ours runs.',
-  scope: 'cluster',
-  probe: () => ({ argv: ['sh', '-c', haproxyState, 'runbook-haproxy-state'] }),
-  reason: (running, host) =>
-    running?.restarts === undefined
-      ? undefined
-      : `HAProxy on ${host} keeps crashing; journalctl -u haproxy there says why`,
-  parse: exit => {
-    const restarts = /^Restarts: (\d+)$/m.exec(exit.stdout)?.[1]
-    if (restarts !== undefined) return { description: '', servers: {}, restarts: Number(restarts) }
-    if (exit.code === 3) return null
-    // A dead process has left its socket file behind.
-    if (exit.code === 1 && /Connection refused/.test(exit.stderr)) return null
-    return exit.code === 0 ? readHaproxy(exit.stdout) : undefined
-  },
-}
-
-/** Parses the output of `show info;show stat`. Returns undefined if either part is missing. */
-export function readHaproxy(text: string): RunningHaproxy | undefined {
-  const description = /^description: ?(.*)$/im.exec(text)?.[1]?.trim() ?? ''
-  const lines = text.split('\n')
-  const headerIndex = lines.findIndex(line => line.startsWith('# pxname,'))
-  if (headerIndex < 0 || !/^Name: HAProxy/m.test(text)) return undefined
-  const columns = (lines[headerIndex] ?? '').slice(2).split(',')
-  const status = columns.indexOf('status')
-  const servers: Record<string, Record<string, ServerState>> = {}
-  const endpoints: Record<string, Endpoints[string]> = {}
-  for (const line of lines.slice(headerIndex + 1)) {
-    if (line === '') break
-    const cells = line.split(',')
-    const [pool, server] = cells
-    if (!pool || !server || cells.length <= status) return undefined
-    servers[pool] = { ...servers[pool], [server]: stateOf(cells[status] ?? '') }
-    const [, address, port] = /^\[?(.+?)\]?:(\d+)$/.exec(cells[columns.indexOf('addr')] ?? '') ?? []
-    if (address !== undefined)
-      endpoints[pool] = { ...endpoints[pool], [server]: { address, port: Number(port) } }
-  }
-  return { description, servers, endpoints }
-}
-
-/** Maps a status such as 'UP 1/3', 'MAINT (via x/y)' or 'no check' to a server state. */
-function stateOf(status: string): ServerState {
-  const word = status.split(' ')[0]?.toLowerCase() ?? ''
-  return word === 'up' || word === 'down' || word === 'drain' || word === 'maint'
-    ? word
-    : word === 'nolb'
-      ? 'drain'
-      : 'none'
-}
-
-export const nginx: Fact<Loaded> = {
-  name: 'loadBalancer.nginx',
-  subject: (_, host) => `NGINX on ${host}`,
-  about: 'Which configuration the running NGINX has loaded: {description}. null: nothing of ours answers.',
-  scope: 'host',
-  probe: () => ({ argv: ['curl', '-sS', '--max-time', '5', `http://127.0.0.1:${nginxPaths.statusPort}/`] }),
-  parse: exit => {
-    if (exit.code === 7) return null
-    // HAProxy's status frontend for keepalived uses the same port.
-    if (exit.code === 0 && exit.stdout.includes('Service ready.')) return null
-    const found = /^(runbook [0-9a-f]{16})\s*$/.exec(exit.stdout)
-    return exit.code === 0 && found?.[1] !== undefined ? { description: found[1] } : undefined
-  },
-}
+import type { LoadedConfig, RuntimeApi, ServerState } from './program.ts'
+import { type ProgramName, programNames, programs } from './programs.ts'
 
 export const external: Fact<{ readonly [host: HostName]: true }> = {
   name: 'loadBalancer.external',
@@ -113,23 +24,28 @@ export const external: Fact<{ readonly [host: HostName]: true }> = {
   },
 }
 
-export const facts: readonly Fact[] = [haproxy, nginx, external]
+export const facts: readonly Fact[] = [...programNames.map(name => programs[name].fact), external]
 
 export function askHaproxy(host: HostName) {
   return ask(haproxy, host)
 }
 
 /** Builds the query for the configuration that a balancer program has loaded. The answer is null if the program is not running. */
-export function askBalancer(kind: ManagedSpec['kind'], host: HostName): Question<Loaded> {
-  return ask<Loaded>(kind === 'haproxy' ? haproxy : nginx, host)
+export function askBalancer(kind: ProgramName, host: HostName): Question<LoadedConfig> {
+  return ask(programs[kind].fact, host)
 }
 
-export function askOther({ kind }: ManagedSpec, host: HostName): Question<Loaded> {
-  return askBalancer(kind === 'haproxy' ? 'nginx' : 'haproxy', host)
+export function askOtherPrograms({ kind }: ManagedSpec, host: HostName): readonly Question<LoadedConfig>[] {
+  return programNames.filter(name => name !== kind).map(name => askBalancer(name, host))
+}
+
+/** Returns the balancer program that runbook set up on the host before the playbook named a different one, if it is still running. */
+export function findReplacedProgram({ kind }: ManagedSpec, facts: Facts, host: HostName): ProgramName | undefined {
+  return programNames.find(name => name !== kind && answerTo(askBalancer(name, host), facts))
 }
 
 /** Builds a check that all servers of the pools, or just those on `onlyHost`, are in the given state. */
-export function serversAre(balancer: HostName, pools: readonly Pool[], state: ServerState, onlyHost?: HostName): Check {
+export function serversAre(runtime: RuntimeApi, balancer: HostName, pools: readonly Pool[], state: ServerState, onlyHost?: HostName): Check {
   const servers = Object.fromEntries(
     pools.map(pool => [
       pool.name,
@@ -138,7 +54,7 @@ export function serversAre(balancer: HostName, pools: readonly Pool[], state: Se
       ),
     ]),
   )
-  return { ...askHaproxy(balancer), is: { servers } }
+  return { ...ask(runtime.fact, balancer), is: { servers } }
 }
 
 /** Wraps a command from the playbook with a label that identifies it in plans and simulations. The command runs unchanged. */

@@ -6,11 +6,21 @@ import type { Topology } from '../../playbook/topology.ts'
 import { settle } from '../accept.ts'
 import { askMachine, file, pkg, service } from '../os/facts.ts'
 import { findings as addressFindings, pages as addressPages } from './address/findings.ts'
-import { askBalancer, askHaproxy, type Servers } from './facts.ts'
+import { askBalancer, askHaproxy } from './facts.ts'
 import { refusedLine, tooOldIn } from './haproxyReleases.ts'
 import { type ManagedSpec, MOVED, pools } from './pools.ts'
 import { findTakenPorts, takenPortPage } from './ports.ts'
 import { rendered } from './rendered.ts'
+import type { Servers } from './program.ts'
+import type { ProgramName } from './programs.ts'
+
+type Finder = (topology: Topology, spec: ManagedSpec, facts: Facts) => readonly Finding[]
+
+/** Checks that apply to only one balancer program. */
+const PROGRAM_FINDERS: Readonly<Record<ProgramName, readonly Finder[]>> = {
+  haproxy: [tooOld, (_, spec, facts) => findCrashLoops(spec, facts), out],
+  nginx: [],
+}
 
 /** Checks the state of the balancer hosts before any step runs. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
@@ -20,9 +30,7 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
     ...written(topology, spec, facts),
     ...findTakenPorts(topology, spec, facts),
     ...addressFindings(topology, facts),
-    ...(spec.kind === 'haproxy'
-      ? [...tooOld(topology, spec, facts), ...findCrashLoops(spec, facts), ...out(topology, spec, facts)]
-      : []),
+    ...PROGRAM_FINDERS[spec.kind].flatMap(find => find(topology, spec, facts)),
   ])
 }
 

@@ -1,5 +1,6 @@
 import { digest } from '../../plan/canonical.ts'
-import { endpoint, type Health, type Pool } from './pools.ts'
+import { nginxPaths } from './nginxConfig.ts'
+import { endpoint, type Health, isMain, type Pool } from './pools.ts'
 
 /** HAProxy's file paths. /var/lib/haproxy exists in both Debian's and Red Hat's package and survives a reboot. */
 export const haproxyPaths = {
@@ -99,4 +100,25 @@ backend ${name}
     default-server inter 1s fastinter 250ms fall 2 rise 2
 ${lines.join('\n')}
 `
+}
+
+/**
+ * Renders the loopback frontend that keepalived polls: `/` returns 200 while HAProxy is alive, `/PRODUCT` while a server of that product is
+ * up.
+ */
+export function haproxyStatusFrontend(pools: readonly Pool[]): string {
+  const members = pools
+    .filter(isMain)
+    .map(
+      ({ name, product }) =>
+        `    http-request deny deny_status 200 if { path /${product} } { nbsrv(${name}) gt 0 }\n`,
+    )
+  return `
+frontend runbook_alive
+    bind 127.0.0.1:${nginxPaths.statusPort}
+    mode http
+    option httplog
+    monitor-uri /
+    http-request set-log-level silent
+${members.join('')}`
 }

@@ -4,7 +4,7 @@ import type { Product } from '../product.ts'
 import { delivery } from './address/delivery.ts'
 import { askConfig, facts as addressFacts } from './address/facts.ts'
 import { questions, shares } from './address/plan.ts'
-import { askOther, facts, listed, serversAre } from './facts.ts'
+import { askOtherPrograms, facts, listed, serversAre } from './facts.ts'
 import { findings, pages } from './findings.ts'
 import { kinds } from './kinds.ts'
 import { model } from './model.ts'
@@ -14,6 +14,7 @@ import { isMain, pools } from './pools.ts'
 import { activeChecks, rendered } from './rendered.ts'
 import { pages as rulePages, rules } from './rules.ts'
 import { status } from './status.ts'
+import { programs } from './programs.ts'
 
 /** The load balancer in front of UCP, DTR or the open registry: either managed by runbook, or external and driven by the playbook's commands. */
 export const loadBalancer: Product = {
@@ -25,7 +26,7 @@ export const loadBalancer: Product = {
     if (!spec || spec.kind === 'external') return []
     const pruneQuestions = topology.prune ? spec.hosts.map(askConfig) : []
     return [
-      ...spec.hosts.map(host => askOther(spec, host)),
+      ...spec.hosts.flatMap(host => askOtherPrograms(spec, host)),
       ...askPorts(topology, spec),
       ...(shares(spec) ? questions(spec) : pruneQuestions),
     ]
@@ -50,8 +51,9 @@ function healthy(topology: Topology): readonly Check[] {
       .filter(isMain)
       .flatMap(pool => pool.servers.map(server => listed(spec, pool.product, server.host)))
   }
+  const { runtime } = programs[spec.kind]
   return spec.hosts.flatMap(host => [
     ...activeChecks(host, spec, rendered(topology, spec)),
-    ...(spec.kind === 'haproxy' ? [serversAre(host, allPools, 'up')] : []),
+    ...(runtime ? [serversAre(runtime, host, allPools, 'up')] : []),
   ])
 }

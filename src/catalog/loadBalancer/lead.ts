@@ -7,6 +7,7 @@ import { managed } from './plays/managed.ts'
 import { endpoint, type ExternalSpec, isMain, type Pool, pools, type Server } from './pools.ts'
 import { type Rendered, rendered } from './rendered.ts'
 import { endOld, reaches } from './scripts.ts'
+import type { ProgramName } from './programs.ts'
 
 const section = 'Load balancer'
 /** Time allowed for open transfers to finish. */
@@ -112,7 +113,7 @@ function placeOf({ address, port }: Server): string {
 
 function finish(
   host: HostName,
-  kind: 'haproxy' | 'nginx',
+  kind: ProgramName,
   oldServers: readonly Server[],
   needs: readonly StepId[],
 ): Step {

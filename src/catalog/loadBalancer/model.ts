@@ -7,10 +7,9 @@ import { paths as registryPaths } from '../registry/paths.ts'
 import { answerOf, runningOn } from '../registry/state.ts'
 import { controllerOn } from '../ucp/estate.ts'
 import { model as sharing } from './address/model.ts'
-import { haproxyPaths } from './haproxyConfig.ts'
-import { refusedLine } from './haproxyReleases.ts'
 import { nginxPaths } from './nginxConfig.ts'
 import { keepBalancer, peekBalancer } from './state.ts'
+import { type ProgramName, programNames, programs } from './programs.ts'
 
 /** Time that HAProxy's health checks need to settle a server's status (`inter 1s fall 2 rise 2`). */
 const CHECKED_AFTER_MS = 2_000
@@ -21,18 +20,16 @@ export const model: Model = (line, host, estate) => {
   if (addressResult) return addressResult
   const [program, ...args] = line.argv
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
-  if (scriptName === 'runbook-install' && args.some(word => word === 'haproxy' || word === 'nginx'))
-    return install(args.slice(3), host)
-  if (program === 'haproxy' && args[0] === '-c') return test(estate, host, args.at(-1) ?? '', 'haproxy')
-  if (program === 'nginx' && args[0] === '-t') return test(estate, host, args.at(-1) ?? '', 'nginx')
-  if (scriptName === 'runbook-haproxy-activate') return activate(estate, host, 'haproxy', haproxyPaths)
-  if (scriptName === 'runbook-nginx-activate') return activate(estate, host, 'nginx', nginxPaths)
-  if (scriptName === 'runbook-make-way') {
+  if (scriptName === 'runbook-install' && programNames.some(name => args.includes(name))) return install(args.slice(3), host)
+  const tested = programNames.find(name => programs[name].testCommand.slice(0, 2).every((arg, i) => arg === line.argv[i]))
+  if (tested) return test(estate, host, args.at(-1) ?? '', tested)
+  const activated = programNames.find(name => args.at(-1) === `runbook-${name}-activate`)
+  if (activated && scriptName === args.at(-1)) return activate(estate, host, activated)
+  if (activated && scriptName === 'runbook-make-way') {
     const replaced = osOf(estate, host).services[args[3] ?? '']
     if (!replaced) return exit(5, '', `Failed to stop ${args[3] ?? ''}.service\n`)
     replaced.active = false
-    const isNginx = args.at(-1) === 'runbook-nginx-activate'
-    const result = activate(estate, host, isNginx ? 'nginx' : 'haproxy', isNginx ? nginxPaths : haproxyPaths)
+    const result = activate(estate, host, activated)
     replaced.active = result.code !== 0
     replaced.enabled = replaced.active
     return result
@@ -74,7 +71,7 @@ function install(names: readonly string[], host: string): ReturnType<Model> {
       const os = osOf(now, host)
       for (const name of wanted) {
         os.packages[name] ??= os.archive[name]?.version ?? '1.0'
-        if (name === 'haproxy' || name === 'nginx') os.services[name] ??= { active: true, enabled: true }
+        if (Object.hasOwn(programs, name)) os.services[name] ??= { active: true, enabled: true }
         // keepalived does not start without a configuration.
         if (name === 'keepalived') os.services[name] ??= { active: false, enabled: true }
       }
@@ -83,11 +80,11 @@ function install(names: readonly string[], host: string): ReturnType<Model> {
   }
 }
 
-function runs(estate: Estate, host: string, service: 'haproxy' | 'nginx'): boolean {
+function runs(estate: Estate, host: string, service: ProgramName): boolean {
   return estate.hosts[host]?.up === true && osOf(estate, host).services[service]?.active === true
 }
 
-function test(estate: Estate, host: string, path: string, kind: 'haproxy' | 'nginx'): Exit {
+function test(estate: Estate, host: string, path: string, kind: ProgramName): Exit {
   const release = osOf(estate, host).packages[kind]
   if (release === undefined) return exit(127, '', `sh: 1: ${kind}: not found\n`)
   const text = estate.hosts[host]?.files[path]?.content
@@ -97,35 +94,15 @@ function test(estate: Estate, host: string, path: string, kind: 'haproxy' | 'ngi
       '',
       `[ALERT] (1) : config : Could not open configuration file ${path} : No such file or directory\n`,
     )
-  if (kind === 'nginx') {
-    const open = text.split('{').length - text.split('}').length
-    return open === 0
-      ? exit(
-          0,
-          '',
-          `nginx: the configuration file ${path} syntax is ok\nnginx: configuration file ${path} test is successful\n`,
-        )
-      : exit(
-          1,
-          '',
-          `nginx: [emerg] unexpected end of file, expecting "}" in ${path}\nnginx: configuration file ${path} test failed\n`,
-        )
-  }
-  const refused = refusedLine(text, release)
-  if (refused)
-    return exit(1, '', `[ALERT] (1) : config : parsing [${path}:${refused.number}] : ${refused.why}\n`)
-  const bad = text.split('\n').find(line => /^\s*(server|bind)\s/.test(line) && !/:\d+/.test(line))
-  return bad === undefined
-    ? exit(0, 'Configuration file is valid\n')
-    : exit(1, '', `[ALERT] (1) : config : ${path}: '${bad.trim()}' : invalid address\n`)
+  return programs[kind].simulateConfigTest(text, path, release)
 }
 
 function activate(
   estate: Estate,
   host: string,
-  kind: 'haproxy' | 'nginx',
-  paths: { readonly config: string; readonly candidate: string },
+  kind: ProgramName,
 ): Exit {
+  const { paths } = programs[kind]
   const files = estate.hosts[host]?.files
   const service = osOf(estate, host).services[kind]
   if (!files || !service)

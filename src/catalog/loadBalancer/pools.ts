@@ -4,7 +4,7 @@ import { flagValue } from '../extraFlags.ts'
 import { registryPools } from '../registry/front.ts'
 
 /** A balancer that runbook installs and configures. */
-export type ManagedSpec = Extract<LoadBalancerSpec, { kind: 'haproxy' | 'nginx' }>
+export type ManagedSpec = Exclude<LoadBalancerSpec, { kind: 'external' }>
 /** A balancer that runbook controls only through the playbook's add, remove and list commands. */
 export type ExternalSpec = Extract<LoadBalancerSpec, { kind: 'external' }>
 

@@ -3,10 +3,11 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { askListener, describeListener } from '../os/listener.ts'
-import { askBalancer, askOther } from './facts.ts'
+import { askBalancer, findReplacedProgram } from './facts.ts'
 import { nginxPaths } from './nginxConfig.ts'
 import { type ManagedSpec, pools } from './pools.ts'
 import { rendered } from './rendered.ts'
+import { programs } from './programs.ts'
 
 export const takenPortPage: RulePage = {
   code: 'RB0641',
@@ -26,7 +27,7 @@ function listPorts(topology: Topology, spec: ManagedSpec) {
     isSettable: port === spec[product]?.port,
   }))
   const status = { port: nginxPaths.statusPort, path: ['loadBalancer'], bindsAll: true, isSettable: false }
-  return spec.kind === 'nginx' || spec.address ? [...fronts, status] : fronts
+  return programs[spec.kind].alwaysUsesStatusPort || spec.address ? [...fronts, status] : fronts
 }
 
 export function askPorts(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
@@ -39,11 +40,7 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
   return spec.hosts.flatMap(host => {
     const running = answerTo(askBalancer(spec.kind, host), facts)
     if (running?.description === description) return []
-    const otherKind = spec.kind === 'haproxy' ? 'nginx' : 'haproxy'
-    const managedPrograms = [
-      ...(running ? [spec.kind] : []),
-      ...(answerTo(askOther(spec, host), facts) ? [otherKind] : []),
-    ]
+    const managedPrograms: readonly (string | undefined)[] = [running ? spec.kind : undefined, findReplacedProgram(spec, facts, host)]
     const isMember = pools(topology).some(({ servers }) => servers.some(server => server.host === host))
     return listPorts(topology, spec).flatMap(({ port, path, bindsAll, isSettable }): readonly Finding[] => {
       const listener = answerTo(askListener(host, port), facts)

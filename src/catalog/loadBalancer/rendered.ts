@@ -2,25 +2,19 @@ import { createHash } from 'node:crypto'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { needsStickyClients } from '../storage/lookupCache.ts'
-import { haproxyStatusFrontend } from './address/checks.ts'
 import { askBalancer } from './facts.ts'
-import { haproxyConfig, haproxyPaths } from './haproxyConfig.ts'
-import { isName, nginxConfig, nginxPaths } from './nginxConfig.ts'
-import { nameFiles } from './nginxNames.ts'
 import { type ManagedSpec, type Pool, pools } from './pools.ts'
 import { serviceRuns } from '../os/steps.ts'
+import type { ConfigText } from './program.ts'
+import { type ProgramName, programs } from './programs.ts'
 
 /** A balancer's configuration file, with the paths and the command needed to install it. */
-export interface Rendered {
-  readonly service: 'haproxy' | 'nginx'
-  readonly text: string
-  readonly description: string
+export interface Rendered extends ConfigText {
+  readonly service: ProgramName
   readonly config: string
   readonly candidate: string
   /** Command that tests the candidate file. */
   readonly test: readonly string[]
-  /** Additional files that the configuration needs. */
-  readonly files?: readonly { readonly path: string; readonly text: string; readonly mode: string }[]
 }
 
 /**
@@ -36,22 +30,16 @@ export function rendered(
 ): Rendered {
   const sticky = needsStickyClients(topology)
   const balanced = allPools.map(pool => ({ ...pool, isSticky: sticky && pool.product !== 'ucp' }))
-  if (spec.kind === 'haproxy') {
-    const { config, candidate } = haproxyPaths
-    const test = ['haproxy', '-c', '-f', candidate]
-    const alive = spec.address && haproxyStatusFrontend(allPools)
-    return {
-      service: 'haproxy',
-      ...haproxyConfig(topology.name, balanced, alive),
-      config,
-      candidate,
-      test,
-    }
+  const program = programs[spec.kind]
+  const { config, candidate } = program.paths
+  const hasSharedAddress = spec.address !== undefined
+  return {
+    service: spec.kind,
+    ...program.renderConfig({ cluster: topology.name, pools: balanced, down, hasSharedAddress }),
+    config,
+    candidate,
+    test: [...program.testCommand, candidate],
   }
-  const { config, candidate } = nginxPaths
-  const test = ['nginx', '-t', '-c', candidate]
-  const files = allPools.some(pool => pool.servers.some(one => isName(one.address))) ? nameFiles : []
-  return { service: 'nginx', ...nginxConfig(topology.name, balanced, down), config, candidate, test, files }
 }
 
 /** Returns checks that the file is in place, the service is running and enabled, and the process has loaded this configuration. */

@@ -1,12 +1,13 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { answerTo, ask, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { byWords, isCutOff, takeOut } from './bracket.ts'
-import { askBalancer, askHaproxy, askMembers, listed, serversAre } from './facts.ts'
+import { askBalancer, askMembers, listed, serversAre } from './facts.ts'
 import { activate } from './plays/managed.ts'
 import { type ExternalSpec, type ManagedSpec, type Pool, pools } from './pools.ts'
 import { activeChecks, rendered } from './rendered.ts'
-import { haproxySet } from './scripts.ts'
+import type { RuntimeApi } from './program.ts'
+import { programs } from './programs.ts'
 
 /** A pool at one moment of a rolling change: each server at the port that it has then. */
 export interface PoolState {
@@ -38,7 +39,8 @@ export function balancerOps(topology: Topology, facts: Facts, restart: Restart):
   if (spec === undefined) return NO_OPS
   if (spec.kind === 'external') return externalOps(spec, facts, restart)
   const running = spec.hosts.filter(on => answerTo(askBalancer(spec.kind, on), facts))
-  if (spec.kind === 'haproxy') return haproxyOps(topology, spec, facts, running, restart)
+  const { runtime } = programs[spec.kind]
+  if (runtime) return haproxyOps(runtime, topology, spec, facts, running, restart)
   const { host, before, after } = restart
   const drainedConfig = render(topology, spec, { ...before, drained: [...before.drained, host] })
   const restoredConfig = render(topology, spec, after)
@@ -53,6 +55,7 @@ export function balancerOps(topology: Topology, facts: Facts, restart: Restart):
 export const NO_OPS: BalancerOps = { takeOut: [], putBack: [], inService: [], leaves: [] }
 
 function haproxyOps(
+  runtime: RuntimeApi,
   topology: Topology,
   spec: ManagedSpec,
   facts: Facts,
@@ -65,17 +68,16 @@ function haproxyOps(
   const isMoving = JSON.stringify(before.pool.servers) !== JSON.stringify(pool.servers)
   // Reload only if the restart needs it. Other configuration changes are left to the balancer's own step.
   const outdated = running.filter(on => {
-    const state = answerTo(askHaproxy(on), facts)
+    const state = answerTo(ask(runtime.fact, on), facts)
     return isMoving || (state?.servers[pool.name]?.[host] !== 'up' && state?.description !== config.description)
   })
   const setState = (state: 'ready' | 'drain', hosts: readonly HostName[]): readonly Op[] => {
     const servers = hosts.map(name => `${pool.name}/${name}`)
-    const argv = ['sh', '-c', haproxySet, 'runbook-haproxy-set', state, ...servers]
-    return hosts.length === 0 ? [] : running.map(on => ({ exec: { argv }, timeoutSeconds: 30, on }))
+    return hosts.length === 0 ? [] : running.map(on => ({ ...runtime.setState(state, servers), on }))
   }
   const isUp = running
-    .filter(on => !isCutOff(spec.hosts, facts, on, pool.name))
-    .map(on => serversAre(on, [pool], 'up', host))
+    .filter(on => !isCutOff(runtime, spec.hosts, facts, on, pool.name))
+    .map(on => serversAre(runtime, on, [pool], 'up', host))
   return {
     takeOut: takeOut(topology, facts, host, [pool.product]),
     putBack: [

@@ -5,6 +5,8 @@ import { settle } from '../accept.ts'
 import { interlockPorts, portsOf } from '../ports.ts'
 import { rulePages as addressPages, rules as addressRules } from './address/rules.ts'
 import { urlPages, urlRules } from './urlRules.ts'
+import type { ManagedSpec } from './pools.ts'
+import { programs } from './programs.ts'
 
 const ownPages: readonly RulePage[] = [
   {
@@ -216,7 +218,7 @@ function words(balancer: LoadBalancerSpec & { kind: 'external' }): readonly Find
 
 function places(
   topology: Topology,
-  balancer: LoadBalancerSpec & { kind: 'haproxy' | 'nginx' },
+  balancer: ManagedSpec,
 ): readonly Finding[] {
   const findings: Finding[] = balancer.hosts.flatMap((host, i) => {
     const path = ['loadBalancer', 'hosts', i]
@@ -256,12 +258,13 @@ function places(
         'name two, with a virtual address or DNS in front',
       ),
     )
-  if (balancer.kind === 'nginx')
+  const { label, runtime } = programs[balancer.kind]
+  if (!runtime)
     findings.push(
       find(
         'RB0613',
         ['loadBalancer', 'kind'],
-        'NGINX keeps members that take connections but are not healthy',
+        `${label} keeps members that take connections but are not healthy`,
         'haproxy asks each member',
       ),
     )

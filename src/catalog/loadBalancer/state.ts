@@ -1,8 +1,9 @@
 import type { Estate, MutableJson } from '../../twin/estate.ts'
+import type { ProgramName } from './programs.ts'
 
 /** Simulated state of a balancer, stored in `estate.hosts[h].state.loadBalancer`. */
 export interface TwinBalancer {
-  kind: 'haproxy' | 'nginx'
+  kind: ProgramName
   /** The configuration that the running process has loaded. */
   config: string
   /** Admin state (drain or maint) by `pool/server`. Servers without an entry are ready. */

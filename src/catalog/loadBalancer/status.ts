@@ -1,11 +1,12 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { answerTo, ask, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
 import type { StatusRow } from '../product.ts'
 import { shares } from './address/plan.ts'
 import { status as addressStatus } from './address/status.ts'
-import { askBalancer, askHaproxy, askMembers } from './facts.ts'
+import { askBalancer, askMembers } from './facts.ts'
 import { isMain, pools } from './pools.ts'
+import { programs } from './programs.ts'
 
 /** Returns one status row per pool and balancer. */
 export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
@@ -29,8 +30,9 @@ export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
     const row = { item: `load balancer: ${spec.kind}`, host }
     if (seen === undefined) return [{ ...row, state: 'unknown', detail: 'could not tell' }]
     if (seen === null) return [{ ...row, state: 'absent', detail: 'not configured by us, or not running' }]
-    if (spec.kind === 'nginx') return [{ ...row, state: 'ok', detail: seen.description }]
-    const servers = answerTo(askHaproxy(host), facts)?.servers
+    const { runtime } = programs[spec.kind]
+    if (!runtime) return [{ ...row, state: 'ok', detail: seen.description }]
+    const servers = answerTo(ask(runtime.fact, host), facts)?.servers
     return allPools.map(pool => {
       const states = pool.servers.map(server => ({
         name: server.host,

@@ -1,5 +1,6 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Estate, Model } from '../../twin/estate.ts'
+import { exit } from '../os/model.ts'
 import { keepStorageHost, keepStore, storageHost, type Store, storeOf } from './state.ts'
 
 /** Simulates the storage scripts and the installation of the NFS client. */
@@ -7,14 +8,14 @@ export const model: Model = (line, host, estate) => {
   const [, , , name, ...args] = line.argv
   if (name === 'runbook-storage-tools') {
     const { nfs, curl } = storageHost(estate, host)
-    return done(`nfs=${nfs ? 'yes' : 'no'} curl=${curl}\n`)
+    return exit(0, `nfs=${nfs ? 'yes' : 'no'} curl=${curl}\n`)
   }
   if (name === 'runbook-install' && args.includes('nfs-common')) {
     return {
       tookMs: 12_000,
       finish: now => {
         keepStorageHost(now, host, { nfs: true })
-        return done('Setting up nfs-common (1:1.3.4-6) ...\n')
+        return exit(0, 'Setting up nfs-common (1:1.3.4-6) ...\n')
       },
     }
   }
@@ -48,8 +49,8 @@ function overNfs(
   }
   if (cutOff || storeOf(estate, name).down === true) return failed(32, 'mount.nfs: Connection refused')
   if (mode !== 'write') return list(storeOf(estate, name), cluster)
-  const exit = write(estate, name, cluster, owner, text)
-  return { ...exit, stdout: `Export list for ${server}:\n${path} *\n` }
+  const result = write(estate, name, cluster, owner, text)
+  return { ...result, stdout: `Export list for ${server}:\n${path} *\n` }
 }
 
 function overS3(
@@ -93,7 +94,7 @@ function overS3(
 function write(estate: Estate, name: string, cluster: string, owner: string, text: string): Exit {
   const store = storeOf(estate, name)
   keepStore(estate, name, { ...store, files: { ...store.files, [`.runbook-${cluster}.${owner}`]: text } })
-  return done('')
+  return exit(0, '')
 }
 
 function list(store: Store, cluster: string): Exit {
@@ -105,8 +106,7 @@ function list(store: Store, cluster: string): Exit {
     const [, name] = file.startsWith(prefix) ? [] : (/^runbook (\S+) /.exec(text) ?? [])
     return name === undefined ? [] : [`other ${name}\n`]
   })
-  return done(`${lines.join('')}${others.join('')}end\n`)
+  return exit(0, `${lines.join('')}${others.join('')}end\n`)
 }
 
-const done = (stdout: string): Exit => ({ code: 0, stdout, stderr: '' })
 const failed = (code: number, stderr: string): Exit => ({ code, stdout: '', stderr: `${stderr}\n` })

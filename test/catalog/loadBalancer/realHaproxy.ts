@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readHaproxy } from '../../../src/catalog/loadBalancer/facts.ts'
+import { readHaproxy } from '../../../src/catalog/loadBalancer/haproxy.ts'
 import { haproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import type { Pool } from '../../../src/catalog/loadBalancer/pools.ts'
 import { haproxyActivate } from '../../../src/catalog/loadBalancer/activation.ts'

@@ -93,10 +93,6 @@ export function turnsOf({ hosts, address }: SharingSpec, facts: Facts): Turns {
   }
 }
 
-export function packagesBeside(kind: ManagedSpec['kind']): readonly string[] {
-  return kind === 'haproxy' ? ['keepalived'] : ['keepalived', 'socat']
-}
-
 /**
  * Adds the keepalived steps to the balancers' steps and chains them one host at a time. With `--prune`, also removes keepalived from hosts
  * that no longer share the address.

@@ -1,14 +1,15 @@
-import { answerTo, type Facts } from '../../../plan/fact.ts'
+import { answerTo, ask, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Op, Step } from '../../../plan/step.ts'
 import type { Context } from '../../product.ts'
 import { plain } from '../../os/steps.ts'
 import { installScript } from '../../storage/packages.ts'
-import { haproxyActivate, nginxActivate } from '../activation.ts'
-import { packagesBeside, withAddress } from '../address/plan.ts'
-import { askHaproxy, askOther, serversAre } from '../facts.ts'
+import { withAddress } from '../address/plan.ts'
+import { askBalancer, findReplacedProgram, serversAre } from '../facts.ts'
 import { type ManagedSpec, type Pool, pools } from '../pools.ts'
 import { activeChecks, type Rendered, rendered } from '../rendered.ts'
-import { haproxySet, makeWay } from '../scripts.ts'
+import { makeWay } from '../scripts.ts'
+import type { RuntimeApi } from '../program.ts'
+import { programs } from '../programs.ts'
 
 const section = 'Load balancer'
 
@@ -19,12 +20,11 @@ export function managed(context: Context, spec: ManagedSpec): readonly Step[] {
 }
 
 function install(context: Context, spec: ManagedSpec, host: HostName): Step {
-  const more = spec.address ? packagesBeside(spec.kind) : []
-  const names =
-    spec.kind === 'haproxy'
-      ? ['haproxy', 'socat', ...more, 'haproxy', 'socat', ...more]
-      : ['nginx', 'libnginx-mod-stream', ...more, 'nginx', 'nginx-mod-stream', ...more]
-  const wanted = [...(spec.kind === 'haproxy' ? ['haproxy', 'socat'] : ['nginx']), ...more]
+  const { debian, redHat, forSharedAddress } = programs[spec.kind].packages
+  const extras = spec.address ? forSharedAddress : []
+  const names = [...debian, ...extras, ...redHat, ...extras]
+  // Only packages with the same name on all distributions can be checked.
+  const wanted = [...debian.filter(name => redHat.includes(name)), ...extras]
   return {
     ...plain,
     id: `loadBalancer.install@${host}`,
@@ -46,7 +46,7 @@ function install(context: Context, spec: ManagedSpec, host: HostName): Step {
  */
 export function activate(rendering: Rendered, on?: HostName, replacedService?: string): readonly Op[] {
   const target = on === undefined ? {} : { on }
-  const script = rendering.service === 'haproxy' ? haproxyActivate : nginxActivate
+  const script = programs[rendering.service].activateScript
   const activateCommand = ['sh', '-c', script, `runbook-${rendering.service}-activate`]
   return [
     ...(rendering.files ?? []).map(({ path, text, mode }) => ({ write: path, content: text, mode, ...target })),
@@ -67,36 +67,33 @@ function configure(context: Context, spec: ManagedSpec, host: HostName): Step {
   const rendering = rendered(context.topology, spec)
   const allPools = pools(context.topology)
   const servers = allPools.flatMap(pool => pool.servers.map(server => `${pool.name}/${server.host}`))
-  const up = spec.kind === 'haproxy' ? [serversAre(host, allPools, 'up')] : []
-  const ready = ['sh', '-c', haproxySet, 'runbook-haproxy-set', 'ready', ...servers]
-  const hosts = notServing(context.facts, host, allPools)
-  const other = askOther(spec, host)
-  const isOther = !!answerTo(other, context.facts)
-  const before = spec.kind === 'haproxy' ? 'nginx' : 'haproxy'
+  const { runtime } = programs[spec.kind]
+  const up = runtime ? [serversAre(runtime, host, allPools, 'up')] : []
+  const hosts = runtime ? notServing(runtime, context.facts, host, allPools) : []
+  const replaced = findReplacedProgram(spec, context.facts, host)
   return {
     ...plain,
     id: `loadBalancer.configure@${host}`,
     kind: 'loadBalancer.configure',
-    title: `Configure ${spec.kind} on ${host}${isOther ? `, in place of ${before}` : ''}`,
+    title: `Configure ${spec.kind} on ${host}${replaced ? `, in place of ${replaced}` : ''}`,
     section,
     host,
     needs: [`loadBalancer.install@${host}`],
     run: [
-      ...activate(rendering, undefined, isOther ? before : undefined),
-      ...(spec.kind === 'haproxy' ? [{ exec: { argv: ready }, timeoutSeconds: 30 }] : []),
-      ...(up.length > 0 ? [{ await: up, withinSeconds: 120 }] : []),
+      ...activate(rendering, undefined, replaced),
+      ...(runtime ? [runtime.setState('ready', servers), { await: up, withinSeconds: 120 }] : []),
     ],
-    goal: [...activeChecks(host, spec, rendering), ...up, ...(isOther ? [{ ...other, is: null }] : [])],
-    ...(isOther && { risk: 'interrupts' }),
-    ...(up.length > 0 && hosts.length > 0 && { mayFollow: { checks: up, hosts } }),
+    goal: [...activeChecks(host, spec, rendering), ...up, ...(replaced ? [{ ...askBalancer(replaced, host), is: null }] : [])],
+    ...(replaced && { risk: 'interrupts' }),
+    ...(hosts.length > 0 && { mayFollow: { checks: up, hosts } }),
     withinSeconds: 30,
     takes: { p50Seconds: 5, p90Seconds: 30 },
   }
 }
 
 /** Returns the hosts that the running balancer does not report as up: unhealthy, drained or not yet configured. */
-function notServing(facts: Facts, balancer: HostName, allPools: readonly Pool[]): readonly HostName[] {
-  const running = answerTo(askHaproxy(balancer), facts)
+function notServing(runtime: RuntimeApi, facts: Facts, balancer: HostName, allPools: readonly Pool[]): readonly HostName[] {
+  const running = answerTo(ask(runtime.fact, balancer), facts)
   if (!running) return []
   const notUp = allPools.flatMap(({ name, servers }) =>
     servers.filter(({ host }) => running.servers[name]?.[host] !== 'up'),

@@ -1,5 +1,6 @@
 import { answerTo } from '../../../plan/fact.ts'
 import type { HostName, Step } from '../../../plan/step.ts'
+import { plain } from '../../os/steps.ts'
 import type { Context, Play } from '../../product.ts'
 import { markerText } from '../markers.ts'
 import { marksRef, seesMarks, toolsRef } from '../facts.ts'
@@ -101,5 +102,3 @@ function prove(context: Context, target: Target, host: HostName, needs: readonly
     takes: { p50Seconds: 2, p90Seconds: 60 },
   }
 }
-
-const plain = { requires: [], during: [], risk: 'none', inDoubt: 'repeat' } as const

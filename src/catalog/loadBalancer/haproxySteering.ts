@@ -1,0 +1,85 @@
+import { haproxyPaths } from './haproxyConfig.ts'
+import { haproxySet } from './scripts.ts'
+
+/** Number of consecutive healthy polls after which a restarted server gets clients again: two seconds. */
+const WELL_LOOKS = 8
+
+/** Name of the transient systemd unit that runs the steering script. */
+const UNIT = 'runbook-steer'
+
+/**
+ * Steers new connections away from servers that an outside tool restarts one by one, in an unknown order. Arguments: SECONDS FIRST
+ * BACKEND/SERVER…
+ * - At the start, only FIRST gets new connections.
+ * - Once servers have failed their checks and recovered, only those servers do, since no server is restarted twice.
+ * - If no such server is available, every healthy server does.
+ * The script re-enables all servers and ends when all have restarted, after SECONDS, or when it is stopped.
+ */
+export const haproxyWatch = `set -u
+seconds=$1 first=$2; shift 2
+ask() { echo "$1" | socat -t5 - UNIX-CONNECT:${haproxyPaths.socket}; }
+put() { # ready|drain HOST PAIRS…
+  state=$1 host=$2; shift 2
+  for pair in "$@"; do
+    case $pair in */"$host") ask "set server $pair state $state" >/dev/null ;; esac
+  done
+}
+hosts=; for pair in "$@"; do
+  case " $hosts " in *" \${pair#*/} "*) ;; *) hosts="$hosts \${pair#*/}" ;; esac
+done
+back() { for host in $hosts; do put ready "$host" "$@"; done; }
+trap 'back "$@"; exit 0' TERM INT
+memory=; for host in $hosts; do memory="$memory $host:0:1"; done
+pool=\${1%%/*} serving=none
+end=$(( $(date +%s) + seconds ))
+while [ "$(date +%s)" -lt "$end" ]; do
+  seen=$(ask "show stat -1 4 -1") || seen=
+  said=$(printf '%s\\n' "$seen" | awk -F, -v pool="$pool" -v first="$first" -v memory="$memory" '
+    BEGIN {
+      n = split(memory, all, " ")
+      for (i = 1; i <= n; i++) { split(all[i], part, ":"); name[i] = part[1]; failed[part[1]] = part[2]; looks[part[1]] = part[3] }
+    }
+    /^# pxname/ { for (i = 1; i <= NF; i++) { if ($i == "status") status = i; if ($i == "check_status") check = i }; next }
+    status && $1 == pool && ($2 in failed) && $check ~ /^(\\* )?L/ {
+      if ($status ~ /^(UP|DRAIN)/ && $check ~ /OK/) looks[$2]++
+      else { failed[$2] = 1; looks[$2] = 0 }
+    }
+    END {
+      for (i = 1; i <= n; i++) {
+        host = name[i]
+        out = out " " host ":" failed[host] ":" looks[host]
+        if (looks[host] > 0) well = well " " host
+        if (failed[host] && looks[host] >= ${WELL_LOOKS}) { renewed = renewed " " host; done++ }
+      }
+      serve = renewed != "" ? renewed : looks[first] > 0 ? " " first : well
+      print (done == n ? "end" : "go") "|" out "|" serve
+    }')
+  [ -n "$said" ] || { sleep 0.25; continue; }
+  memory=\${said#*|}; now=\${memory#*|}; memory=\${memory%%|*}
+  [ "\${said%%|*}" = go ] || break
+  if [ "$now" != "$serving" ]; then
+    echo "new connections go to:\${now:- whoever is well}"
+    for host in $hosts; do
+      case " \${now:-$hosts} " in *" $host "*) put ready "$host" "$@" ;; esac
+    done
+    for host in $hosts; do
+      case " \${now:-$hosts} " in *" $host "*) ;; *) put drain "$host" "$@" ;; esac
+    done
+    serving=$now
+  fi
+  sleep 0.25
+done
+back "$@"`
+
+/** Runs the script on standard input as a background systemd unit, replacing an earlier one. Arguments are passed on to that script. */
+export const haproxySteer = `set -u
+[ -S ${haproxyPaths.socket} ] || { echo 'no HAProxy of ours runs here' >&2; exit 1; }
+systemctl stop ${UNIT}.service 2>/dev/null; systemctl reset-failed ${UNIT}.service 2>/dev/null
+cat > /run/${UNIT}.sh || exit
+systemd-run --quiet --unit=${UNIT} sh /run/${UNIT}.sh "$@"`
+
+/** Stops the steering unit and re-enables the servers. Arguments: BACKEND/SERVER… */
+export const haproxySteerEnd = `systemctl stop ${UNIT}.service 2>/dev/null; systemctl reset-failed ${UNIT}.service 2>/dev/null
+rm -f /run/${UNIT}.sh
+set -- ready "$@"
+${haproxySet}`

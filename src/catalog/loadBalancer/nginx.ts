@@ -1,0 +1,63 @@
+import type { Exit, Fact } from '../../plan/fact.ts'
+import { exit } from '../os/model.ts'
+import { nginxActivate } from './activation.ts'
+import { isName, nginxConfig, nginxPaths } from './nginxConfig.ts'
+import { nameFiles } from './nginxNames.ts'
+import { MOVED } from './pools.ts'
+import type { BalancerProgram, LoadedConfig } from './program.ts'
+
+const nginx: Fact<LoadedConfig> = {
+  name: 'loadBalancer.nginx',
+  subject: (_, host) => `NGINX on ${host}`,
+  about: 'Which configuration the running NGINX has loaded: {description}. null: nothing of ours answers.',
+  scope: 'host',
+  probe: () => ({ argv: ['curl', '-sS', '--max-time', '5', `http://127.0.0.1:${nginxPaths.statusPort}/`] }),
+  parse: exit => {
+    if (exit.code === 7) return null
+    // HAProxy's status frontend for keepalived uses the same port.
+    if (exit.code === 0 && exit.stdout.includes('Service ready.')) return null
+    const found = /^(runbook [0-9a-f]{16})\s*$/.exec(exit.stdout)
+    return exit.code === 0 && found?.[1] !== undefined ? { description: found[1] } : undefined
+  },
+}
+
+/** Connects to the first server of the pool, and to all others in parallel if that fails, since NGINX has no active health checks. */
+const CONNECT_TO_UPSTREAM = `case $1 in dtr) pools='dtr_https ${MOVED}' ;; ucp) pools=ucp_https ;; *) pools=$1 ;; esac
+set -- $(for pool in $pools; do
+  sed -n "/^ *upstream $pool {/,/}/p" ${nginxPaths.config}
+  ! grep -q "# resolve $pool " ${nginxPaths.config} || cat "${nginxPaths.names}/$pool.conf"
+done | awk '$1 == "server" && $NF != "down;" { print $2 }')
+connects() { socat -u /dev/null "TCP:$1,connect-timeout=0.8" 2>/dev/null; }
+[ $# -gt 0 ] || exit 1
+connects "$1" || { shift; for server; do connects "$server" && echo yes & done | grep -q yes; }`
+
+export const nginxProgram: BalancerProgram = {
+  label: 'NGINX',
+  packages: {
+    debian: ['nginx', 'libnginx-mod-stream'],
+    redHat: ['nginx', 'nginx-mod-stream'],
+    forSharedAddress: ['keepalived', 'socat'],
+  },
+  paths: nginxPaths,
+  renderConfig: ({ cluster, pools, down }) => ({
+    ...nginxConfig(cluster, pools, down),
+    files: pools.some(pool => pool.servers.some(server => isName(server.address))) ? nameFiles : [],
+  }),
+  testCommand: ['nginx', '-t', '-c'],
+  activateScript: nginxActivate,
+  fact: nginx,
+  runtime: null,
+  alwaysUsesStatusPort: true,
+  serverCheckScript: CONNECT_TO_UPSTREAM,
+  simulateConfigTest,
+}
+
+/** Detects only unbalanced braces. */
+function simulateConfigTest(text: string, path: string): Exit {
+  const isBalanced = text.split('{').length === text.split('}').length
+  const detail = isBalanced
+    ? `the configuration file ${path} syntax is ok`
+    : `[emerg] unexpected end of file, expecting "}" in ${path}`
+  const verdict = `configuration file ${path} test ${isBalanced ? 'is successful' : 'failed'}`
+  return exit(isBalanced ? 0 : 1, '', `nginx: ${detail}\nnginx: ${verdict}\n`)
+}

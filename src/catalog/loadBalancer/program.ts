@@ -1,0 +1,84 @@
+import type { Exit, Fact } from '../../plan/fact.ts'
+import type { HostName, Op } from '../../plan/step.ts'
+import type { Pool } from './pools.ts'
+
+/** State of a server as the balancer reports it. 'none' means that the server has no health check. */
+export type ServerState = 'up' | 'down' | 'drain' | 'maint' | 'none'
+
+/** Identifies the configuration that a running balancer has loaded. */
+export type LoadedConfig = { readonly description: string }
+
+/** Server states by pool and host. */
+export type Servers = { readonly [pool: string]: { readonly [host: HostName]: ServerState } }
+
+/** Address and port of each server, by pool and host. Servers whose name has never resolved are missing. */
+type Endpoints = {
+  readonly [pool: string]: { readonly [host: HostName]: { readonly address: string; readonly port: number } }
+}
+
+/** The state of a running balancer that has a runtime API. */
+export type RuntimeState = LoadedConfig & {
+  readonly servers: Servers
+  readonly endpoints?: Endpoints
+  /** Number of restarts, present only during a crash loop. The description and servers are then empty. */
+  readonly restarts?: number
+}
+
+export type ExecOp = Extract<Op, { exec: unknown }>
+
+export interface ConfigInput {
+  readonly cluster: string
+  readonly pools: readonly Pool[]
+  /** Hosts to mark as down, for programs that cannot drain servers at run time. */
+  readonly down: readonly HostName[]
+  readonly hasSharedAddress: boolean
+}
+
+export interface ConfigText {
+  readonly text: string
+  /** Digest by which the running process reports that it has loaded this configuration. */
+  readonly description: string
+  /** Additional files that the configuration needs. */
+  readonly files?: readonly { readonly path: string; readonly text: string; readonly mode: string }[]
+}
+
+/** Reads and changes the states of servers without a reload. Servers are named `pool/host`. */
+export interface RuntimeApi {
+  readonly fact: Fact<RuntimeState>
+  setState(state: 'ready' | 'drain', servers: readonly string[]): ExecOp
+  /** Waits until the drained servers have no open sessions, for at most `seconds`. */
+  waitUntilIdle(servers: readonly string[], seconds: number): ExecOp
+  /** Keeps new connections away from servers that are about to restart, beginning with all traffic on `first`. */
+  startSteering(servers: readonly string[], first: HostName, seconds: number): ExecOp
+  stopSteering(servers: readonly string[]): ExecOp
+}
+
+/** A load balancer program that runbook installs and configures. Its key in `programs` is also the name of its systemd unit. */
+export interface BalancerProgram {
+  /** The program's name as its makers spell it, for messages. */
+  readonly label: string
+  readonly packages: {
+    readonly debian: readonly string[]
+    /** The same packages as in `debian`, by their Red Hat names. */
+    readonly redHat: readonly string[]
+    /** Additional packages for a shared address, with the same names on all distributions. */
+    readonly forSharedAddress: readonly string[]
+  }
+  /** The live configuration file, and the candidate file that is tested before it replaces the live one. */
+  readonly paths: { readonly config: string; readonly candidate: string }
+  renderConfig(input: ConfigInput): ConfigText
+  /** Command that tests a configuration, without the file name that follows as last argument. */
+  readonly testCommand: readonly string[]
+  /** Shell script that installs the tested candidate and reloads the service. */
+  readonly activateScript: string
+  /** Reports the configuration that the running process has loaded. */
+  readonly fact: Fact<LoadedConfig>
+  /** Null if the program neither checks nor reports server health. Servers are then drained by a reload that marks them as down. */
+  readonly runtime: RuntimeApi | null
+  /** True if the program listens on the loopback status port even without a shared address. */
+  readonly alwaysUsesStatusPort: boolean
+  /** Shell code for keepalived's check script that succeeds if a server of the product `$1` is reachable. */
+  readonly serverCheckScript: string
+  /** Imitates `testCommand` on a simulated host. */
+  simulateConfigTest(text: string, path: string, release: string): Exit
+}
