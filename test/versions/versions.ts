@@ -11,7 +11,11 @@ import {
 import { checkScript } from '../../src/catalog/loadBalancer/address/checks.ts'
 import { placesOf } from '../../src/catalog/loadBalancer/address/plan.ts'
 import { test as testKeepalived } from '../../src/catalog/loadBalancer/address/scripts.ts'
-import { haproxyConfig, haproxyPaths, haproxyStatusFrontend } from '../../src/catalog/loadBalancer/haproxyConfig.ts'
+import {
+  haproxyConfig,
+  haproxyPaths,
+  haproxyStatusFrontend,
+} from '../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { nginxConfig } from '../../src/catalog/loadBalancer/nginxConfig.ts'
 import { pools } from '../../src/catalog/loadBalancer/pools.ts'
 import { file, machine } from '../../src/catalog/os/facts.ts'

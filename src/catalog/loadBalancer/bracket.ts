@@ -88,7 +88,9 @@ export function takeOut(
   const { runtime } = programs[spec.kind]
   return spec.hosts.flatMap((on): readonly Op[] => {
     if (!runtime)
-      return knownToNginx(topology, spec, facts, on, host, products) ? activate(rendered(topology, spec, [host]), on) : []
+      return knownToNginx(topology, spec, facts, on, host, products)
+        ? activate(rendered(topology, spec, [host]), on)
+        : []
     const servers = knownServers(runtime, facts, on, host, products)
     if (servers.length === 0) return []
     return [
@@ -115,7 +117,9 @@ export function putBack(
   const { runtime } = programs[spec.kind]
   return spec.hosts.flatMap((on): readonly Op[] => {
     if (!runtime)
-      return knownToNginx(topology, spec, facts, on, host, products) ? activate(rendered(topology, spec), on) : []
+      return knownToNginx(topology, spec, facts, on, host, products)
+        ? activate(rendered(topology, spec), on)
+        : []
     const servers = knownServers(runtime, facts, on, host, products)
     if (servers.length === 0) return []
     // Do not wait for servers that were already down before the drain.
@@ -160,16 +164,30 @@ export function isInService(
 }
 
 /** True if this balancer reaches no server of the pool while another balancer does. Waiting for a server to come up there is pointless. */
-export function isCutOff(runtime: RuntimeApi, balancers: readonly HostName[], facts: Facts, on: HostName, pool: string): boolean {
+export function isCutOff(
+  runtime: RuntimeApi,
+  balancers: readonly HostName[],
+  facts: Facts,
+  on: HostName,
+  pool: string,
+): boolean {
   const reachesAny = (balancer: HostName): boolean =>
     Object.values(answerTo(ask(runtime.fact, balancer), facts)?.servers[pool] ?? {}).includes('up')
   return !reachesAny(on) && balancers.some(reachesAny)
 }
 
 /** Returns `pool/host` for each pool of the running balancer that has the host. Sorted, so that live and saved facts give the same plan. */
-function knownServers(runtime: RuntimeApi, facts: Facts, on: HostName, host: HostName, products: readonly Front[]): readonly string[] {
+function knownServers(
+  runtime: RuntimeApi,
+  facts: Facts,
+  on: HostName,
+  host: HostName,
+  products: readonly Front[],
+): readonly string[] {
   return Object.entries(answerTo(ask(runtime.fact, on), facts)?.servers ?? {})
-    .filter(([pool, states]) => products.some(product => pool.startsWith(product)) && states[host] !== undefined)
+    .filter(
+      ([pool, states]) => products.some(product => pool.startsWith(product)) && states[host] !== undefined,
+    )
     .map(([pool]) => `${pool}/${host}`)
     .sort()
 }
@@ -208,7 +226,12 @@ function externalMembers(
     .map(product => ({ product, address, port: portOf(topology, product, host) }))
 }
 
-export function byWords(spec: ExternalSpec, verb: 'add' | 'remove', member: ExternalMember, host: HostName): Op {
+export function byWords(
+  spec: ExternalSpec,
+  verb: 'add' | 'remove',
+  member: ExternalMember,
+  host: HostName,
+): Op {
   const args = filled(spec[verb], { ...member, host })
   return { exec: { argv: named(verb, member.product, host, args) }, timeoutSeconds: 120, on: spec.host }
 }

@@ -40,17 +40,29 @@ export function askOtherPrograms({ kind }: ManagedSpec, host: HostName): readonl
 }
 
 /** Returns the balancer program that runbook set up on the host before the playbook named a different one, if it is still running. */
-export function findReplacedProgram({ kind }: ManagedSpec, facts: Facts, host: HostName): ProgramName | undefined {
+export function findReplacedProgram(
+  { kind }: ManagedSpec,
+  facts: Facts,
+  host: HostName,
+): ProgramName | undefined {
   return programNames.find(name => name !== kind && answerTo(askBalancer(name, host), facts))
 }
 
 /** Builds a check that all servers of the pools, or just those on `onlyHost`, are in the given state. */
-export function serversAre(runtime: RuntimeApi, balancer: HostName, pools: readonly Pool[], state: ServerState, onlyHost?: HostName): Check {
+export function serversAre(
+  runtime: RuntimeApi,
+  balancer: HostName,
+  pools: readonly Pool[],
+  state: ServerState,
+  onlyHost?: HostName,
+): Check {
   const servers = Object.fromEntries(
     pools.map(pool => [
       pool.name,
       Object.fromEntries(
-        pool.servers.filter(server => onlyHost === undefined || server.host === onlyHost).map(server => [server.host, state]),
+        pool.servers
+          .filter(server => onlyHost === undefined || server.host === onlyHost)
+          .map(server => [server.host, state]),
       ),
     ]),
   )

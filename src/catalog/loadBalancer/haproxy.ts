@@ -73,7 +73,8 @@ export const haproxyProgram: BalancerProgram = {
   runtime: {
     fact: haproxy,
     setState: (state, servers) => scriptOp(haproxySet, 'set', [state, ...servers], 30),
-    waitUntilIdle: (servers, seconds) => scriptOp(haproxyIdle, 'idle', [String(seconds), ...servers], seconds + 30),
+    waitUntilIdle: (servers, seconds) =>
+      scriptOp(haproxyIdle, 'idle', [String(seconds), ...servers], seconds + 30),
     startSteering(servers, first, seconds) {
       const op = scriptOp(haproxySteer, 'steer', [String(seconds), first, ...servers], 60)
       return { ...op, exec: { ...op.exec, stdin: haproxyWatch } }

@@ -58,7 +58,9 @@ export function lead(context: Context, { from, to, requires }: Leading): Led {
             }
           : step,
       )
-      const finalSteps = changed.filter(step => !changed.some(({ needs: dependencies }) => dependencies.includes(step.id)))
+      const finalSteps = changed.filter(
+        step => !changed.some(({ needs: dependencies }) => dependencies.includes(step.id)),
+      )
       const oldServers = missingIn(after, before)
       return [
         ...changed,
@@ -78,10 +80,17 @@ export function lead(context: Context, { from, to, requires }: Leading): Led {
 /** Returns the servers of the main pools that are in `newPools` but not in `oldPools`. */
 function missingIn(oldPools: readonly Pool[], newPools: readonly Pool[]): readonly Server[] {
   const oldNames = oldPools.map(({ name }) => name)
-  return newPools.filter(pool => isMain(pool) && !oldNames.includes(pool.name)).flatMap(({ servers }) => servers)
+  return newPools
+    .filter(pool => isMain(pool) && !oldNames.includes(pool.name))
+    .flatMap(({ servers }) => servers)
 }
 
-function tryOut(host: HostName, rendering: Rendered, servers: readonly Server[], needs: readonly StepId[]): Step {
+function tryOut(
+  host: HostName,
+  rendering: Rendered,
+  servers: readonly Server[],
+  needs: readonly StepId[],
+): Step {
   return {
     ...plain,
     id: `loadBalancer.try@${host}`,

@@ -20,8 +20,11 @@ export const model: Model = (line, host, estate) => {
   if (addressResult) return addressResult
   const [program, ...args] = line.argv
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
-  if (scriptName === 'runbook-install' && programNames.some(name => args.includes(name))) return install(args.slice(3), host)
-  const tested = programNames.find(name => programs[name].testCommand.slice(0, 2).every((arg, i) => arg === line.argv[i]))
+  if (scriptName === 'runbook-install' && programNames.some(name => args.includes(name)))
+    return install(args.slice(3), host)
+  const tested = programNames.find(name =>
+    programs[name].testCommand.slice(0, 2).every((arg, i) => arg === line.argv[i]),
+  )
   if (tested) return test(estate, host, args.at(-1) ?? '', tested)
   const activated = programNames.find(name => args.at(-1) === `runbook-${name}-activate`)
   if (activated && scriptName === args.at(-1)) return activate(estate, host, activated)
@@ -41,7 +44,8 @@ export const model: Model = (line, host, estate) => {
   if (scriptName === 'runbook-balancer-end-old' || scriptName === 'runbook-balancer-reaches') return exit(0)
   if (scriptName === 'runbook-haproxy-steer') return runs(estate, host, 'haproxy') ? exit(0) : exit(1)
   if (scriptName === 'runbook-haproxy-steer-end') return set(estate, host, ['ready', ...args.slice(3)])
-  if (scriptName.startsWith('runbook-balancer-')) return external(estate, scriptName, args[3] ?? '', args[4] ?? '')
+  if (scriptName.startsWith('runbook-balancer-'))
+    return external(estate, scriptName, args[3] ?? '', args[4] ?? '')
   if (program === 'curl' && args.at(-1) === `http://127.0.0.1:${nginxPaths.statusPort}/`) {
     const balancer = peekBalancer(estate, host)
     if (balancer?.config.includes('monitor-uri') && runs(estate, host, 'haproxy'))
@@ -54,7 +58,9 @@ export const model: Model = (line, host, estate) => {
 }
 
 function external(estate: Estate, scriptName: string, product: string, member: string): Exit {
-  const membersByProduct = (estate.shared['balancer'] ?? {}) as { readonly [product: string]: readonly string[] }
+  const membersByProduct = (estate.shared['balancer'] ?? {}) as {
+    readonly [product: string]: readonly string[]
+  }
   const members = membersByProduct[product] ?? []
   if (scriptName === 'runbook-balancer-list') return exit(0, members.map(name => `${name}\n`).join(''))
   const others = members.filter(name => name !== member)
@@ -97,11 +103,7 @@ function test(estate: Estate, host: string, path: string, kind: ProgramName): Ex
   return programs[kind].simulateConfigTest(text, path, release)
 }
 
-function activate(
-  estate: Estate,
-  host: string,
-  kind: ProgramName,
-): Exit {
+function activate(estate: Estate, host: string, kind: ProgramName): Exit {
   const { paths } = programs[kind]
   const files = estate.hosts[host]?.files
   const service = osOf(estate, host).services[kind]

@@ -40,7 +40,10 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
   return spec.hosts.flatMap(host => {
     const running = answerTo(askBalancer(spec.kind, host), facts)
     if (running?.description === description) return []
-    const managedPrograms: readonly (string | undefined)[] = [running ? spec.kind : undefined, findReplacedProgram(spec, facts, host)]
+    const managedPrograms: readonly (string | undefined)[] = [
+      running ? spec.kind : undefined,
+      findReplacedProgram(spec, facts, host),
+    ]
     const isMember = pools(topology).some(({ servers }) => servers.some(server => server.host === host))
     return listPorts(topology, spec).flatMap(({ port, path, bindsAll, isSettable }): readonly Finding[] => {
       const listener = answerTo(askListener(host, port), facts)

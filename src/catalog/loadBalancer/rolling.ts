@@ -69,7 +69,9 @@ function haproxyOps(
   // Reload only if the restart needs it. Other configuration changes are left to the balancer's own step.
   const outdated = running.filter(on => {
     const state = answerTo(ask(runtime.fact, on), facts)
-    return isMoving || (state?.servers[pool.name]?.[host] !== 'up' && state?.description !== config.description)
+    return (
+      isMoving || (state?.servers[pool.name]?.[host] !== 'up' && state?.description !== config.description)
+    )
   })
   const setState = (state: 'ready' | 'drain', hosts: readonly HostName[]): readonly Op[] => {
     const servers = hosts.map(name => `${pool.name}/${name}`)

@@ -216,10 +216,7 @@ function words(balancer: LoadBalancerSpec & { kind: 'external' }): readonly Find
   })
 }
 
-function places(
-  topology: Topology,
-  balancer: ManagedSpec,
-): readonly Finding[] {
+function places(topology: Topology, balancer: ManagedSpec): readonly Finding[] {
   const findings: Finding[] = balancer.hosts.flatMap((host, i) => {
     const path = ['loadBalancer', 'hosts', i]
     for (const product of ['ucp', 'dtr', 'registry'] as const) {

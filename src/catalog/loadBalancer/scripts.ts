@@ -1,7 +1,6 @@
 import { haproxyPaths } from './haproxyConfig.ts'
 import { RUNTIME, SAVE_STATE } from './haproxyStateFile.ts'
 
-
 /**
  * Prints HAProxy's version, description and servers. Exit 3: runbook's runtime socket is missing. A crashing unit looks active between
  * crashes, so the script also prints the restart count if it is three or more and the last restart was within ten seconds.

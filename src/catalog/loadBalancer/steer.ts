@@ -26,7 +26,10 @@ export function steer(topology: Topology, facts: Facts, first: HostName, withinS
       return hosts.has(first) && hosts.size > 1
     })
   return {
-    begin: steerable.map(({ on, servers }) => ({ ...runtime.startSteering(servers, first, withinSeconds), on })),
+    begin: steerable.map(({ on, servers }) => ({
+      ...runtime.startSteering(servers, first, withinSeconds),
+      on,
+    })),
     end: steerable.map(({ on, servers }) => ({ ...runtime.stopSteering(servers), on })),
   }
 }

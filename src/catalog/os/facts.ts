@@ -142,7 +142,8 @@ export const service: Fact<{ readonly active: boolean; readonly enabled: boolean
     parse(exit) {
       const fields = fieldsOf(exit.stdout)
       const load = fields.get('LoadState')
-      const isComplete = fields.has('ActiveState') && fields.has('UnitFileState') && exit.stdout.endsWith('\n')
+      const isComplete =
+        fields.has('ActiveState') && fields.has('UnitFileState') && exit.stdout.endsWith('\n')
       if (exit.code !== 0 || load === undefined || !isComplete) return undefined
       if (load === 'not-found') return null
       const state = fields.get('UnitFileState') ?? ''

@@ -22,7 +22,8 @@ export const model: Model = (line, host, estate) => {
   if (scriptName === 'runbook-os-file') return fileText(estate, host, args[3] ?? '')
   if (scriptName === 'runbook-os-audit') {
     const simulatedHost = estate.hosts[host]
-    if (simulatedHost) (simulatedHost.custody ??= { leases: [], audit: [], kept: {} }).audit.push(args[3] ?? '')
+    if (simulatedHost)
+      (simulatedHost.custody ??= { leases: [], audit: [], kept: {} }).audit.push(args[3] ?? '')
     return exit(0)
   }
   if (scriptName === 'runbook-os-filetext') {

@@ -126,7 +126,9 @@ export function requireUpstream({ mirrorOf, version }: RegistrySpec): readonly O
   const supportsBasicAuth = atLeast(version, '3') ? 'yes' : 'no'
   return [
     {
-      exec: { argv: ['sh', '-c', REQUIRE_UPSTREAM, 'runbook-mirror-require', mirrorOf.url, supportsBasicAuth] },
+      exec: {
+        argv: ['sh', '-c', REQUIRE_UPSTREAM, 'runbook-mirror-require', mirrorOf.url, supportsBasicAuth],
+      },
       timeoutSeconds: 30,
     },
   ]

@@ -134,7 +134,8 @@ function member(estate: Estate, host: string, port: number): Exit {
   const version = inImage(running) ?? packageVersion ?? inImage(currentFiles)
   if (version === undefined) return exit(3)
   const isLoaded =
-    running !== undefined && Object.entries(running).every(([path, content]) => currentFiles[path] === content)
+    running !== undefined &&
+    Object.entries(running).every(([path, content]) => currentFiles[path] === content)
   const isReadOnly = running?.[paths.config]?.includes('readonly: { enabled: true }') === true
   return exit(
     0,

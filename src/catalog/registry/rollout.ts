@@ -121,9 +121,13 @@ export function balancerOpsFor(
   /** Returns the pool after the first `count` members have been restarted. */
   const poolAfter = (count: number): PoolState | undefined => {
     const waiting = order.slice(count)
-    const endpoints = new Map(waiting.flatMap(member => (member.oldEndpoint ? [[member.host, member.oldEndpoint]] : [])))
+    const endpoints = new Map(
+      waiting.flatMap(member => (member.oldEndpoint ? [[member.host, member.oldEndpoint]] : [])),
+    )
     const [pool] = registryPools(topology, endpoints)
-    const absent = waiting.filter(member => member.state === 'out' && isNew(member)).map(member => member.host)
+    const absent = waiting
+      .filter(member => member.state === 'out' && isNew(member))
+      .map(member => member.host)
     const isSwitched = order.slice(0, count).some(({ state }) => state !== 'done')
     const drained = waiting.filter(member => isIncompatible(spec, member) || (isChange && isOff(member)))
     return (

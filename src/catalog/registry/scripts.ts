@@ -3,7 +3,6 @@ import type { Op, Value } from '../../plan/step.ts'
 import { APT } from '../os/apt.ts'
 import { copyOf, ownFiles, paths, UNIT } from './paths.ts'
 
-
 const folder = dirname(paths.config)
 
 /** Builds an operation that runs a shell script with `runbook-registry-NAME` as its `$0`. */

@@ -35,7 +35,8 @@ export function keepRunning(estate: Estate, host: string): void {
 export function storeName(estate: Estate, host: string, config: string): string {
   const root = /filesystem:\n {4}rootdirectory: "([^"]*)"/.exec(config)?.[1]
   const hostSuffix = storageHost(estate, host).ownDisk ? `@${host}` : ''
-  if (root === undefined) return (/^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? '') + hostSuffix
+  if (root === undefined)
+    return (/^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? '') + hostSuffix
   const source = pretended(estate, host).mounts[root]?.source
   if (source !== undefined) return `nfs://${source.replace(':', '')}${hostSuffix}`
   return root === paths.data ? `path:${root}@${host}` : `path:${root}${hostSuffix}`

@@ -22,7 +22,11 @@ function memberRow(spec: RegistrySpec, facts: Facts, host: HostName): StatusRow 
   if (member === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
   if (member === null) return { ...row, state: 'absent', detail: 'not installed' }
   const { version, serves, code, readOnly, loaded } = member
-  const degraded = (reason: string): StatusRow => ({ ...row, state: 'degraded', detail: `${version}: ${reason}` })
+  const degraded = (reason: string): StatusRow => ({
+    ...row,
+    state: 'degraded',
+    detail: `${version}: ${reason}`,
+  })
   const running = answerTo(askRunning(spec, host), facts)
   if (running && (running.port !== spec.port || running.scheme !== schemeOf(spec)))
     return degraded(
@@ -41,7 +45,9 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
   const { registry } = topology
   if (!registry) throw new Error('the playbook wants no registry')
   const members = registry.hosts.map(host => answerTo(askMember(registry, host), facts))
-  const versions = [...new Set(members.flatMap(member => (member ? [member.version] : [])))].sort(compareVersions)
+  const versions = [...new Set(members.flatMap(member => (member ? [member.version] : [])))].sort(
+    compareVersions,
+  )
   const common = { product: 'registry', versions, wanted: registry.version }
   const rows = status(topology, facts)
   const allRowsAre = (state: StatusRow['state']): boolean => rows.every(row => row.state === state)

@@ -43,7 +43,10 @@ export function storageHost(estate: Estate, host: string): StorageHost {
 export function keepStorageHost(estate: Estate, host: string, change: Partial<StorageHost>): void {
   const simulatedHost = estate.hosts[host]
   if (simulatedHost)
-    simulatedHost.state.storage = { ...asObject(simulatedHost.state.storage), ...(change as { [key: string]: MutableJson }) }
+    simulatedHost.state.storage = {
+      ...asObject(simulatedHost.state.storage),
+      ...(change as { [key: string]: MutableJson }),
+    }
 }
 
 function asObject(value: MutableJson | undefined): { [key: string]: MutableJson } {

@@ -19,7 +19,8 @@ export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
     const row = { item: 'storage', host }
     if (listing === undefined) return { ...row, state: 'unknown', detail: `${storage.kind}: could not tell` }
     const okDetail = `${storage.kind}: sees the markers of all ${hosts.length} replica hosts`
-    if (holds(seesMarks(topology, target, host, hosts), facts)) return { ...row, state: 'ok', detail: okDetail }
+    if (holds(seesMarks(topology, target, host, hosts), facts))
+      return { ...row, state: 'ok', detail: okDetail }
     if (listing?.unreadable !== undefined)
       return { ...row, state: 'degraded', detail: `${storage.kind}: ${listing.unreadable}` }
     return { ...row, state: 'absent', detail: `${storage.kind}: not yet proved to be shared` }

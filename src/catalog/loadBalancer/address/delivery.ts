@@ -6,7 +6,6 @@ import { askHolding, askOthers } from './facts.ts'
 import { paths } from './keepalivedConfig.ts'
 import type { SharingSpec } from './plan.ts'
 
-
 const ADVICE =
   "allow the address for all balancers at the provider (OpenStack: allowed address pairs), or use the provider's load balancer and delete 'address'"
 

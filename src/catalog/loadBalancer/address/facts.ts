@@ -38,7 +38,9 @@ export const network: Fact<{ readonly interface: string; readonly ip: string }> 
         !isSameIp(entry.ip, virtual) &&
         (wanted === '' || entry.interface === wanted),
     )
-    const found = candidates.find(entry => isSameNetwork(entry.ip, virtual, entry.bits)) ?? (wanted === '' ? null : candidates[0])
+    const found =
+      candidates.find(entry => isSameNetwork(entry.ip, virtual, entry.bits)) ??
+      (wanted === '' ? null : candidates[0])
     return found ? { interface: found.interface, ip: found.ip } : null
   },
 }

@@ -32,7 +32,8 @@ export const model: Model = (line, host, estate) => {
     return exit(0, isDelivered ? 'delivered\n' : 'dropped\n')
   }
   if (scriptName === 'runbook-address-name') return exit(0, `${args[4] ?? ''} STREAM ${args[3] ?? ''}\n`)
-  if (scriptName === 'runbook-keepalived-test') return exit(osOf(estate, host).packages['keepalived'] ? 0 : 127)
+  if (scriptName === 'runbook-keepalived-test')
+    return exit(osOf(estate, host).packages['keepalived'] ? 0 : 127)
   if (program === 'sysctl' && args.at(-1) === paths.bind) return exit(0)
   if (scriptName === 'runbook-address-activate') return { tookMs: 4_000, finish: now => activate(now, host) }
   if (scriptName === 'runbook-address-gone') {
@@ -71,7 +72,8 @@ function addresses(estate: Estate, host: string, ip: string): Exit {
   const hostIp = bytesOf(address)?.length === bytesOf(ip)?.length ? address : generatedIp
   const show = (shownIp: string, bits: number): string =>
     `2: eth0    ${isIpv6 ? 'inet6' : 'inet'} ${shownIp}/${bits} scope global ${isIpv6 ? '' : 'eth0'}\\       valid_lft forever preferred_lft forever\n`
-  const held = holdersOf(estate, ip).includes(host) && !isSameIp(hostIp, ip) ? show(ip, isIpv6 ? 128 : 32) : ''
+  const held =
+    holdersOf(estate, ip).includes(host) && !isSameIp(hostIp, ip) ? show(ip, isIpv6 ? 128 : 32) : ''
   return exit(
     0,
     `1: lo    inet 127.0.0.1/8 scope host lo\\       valid_lft forever preferred_lft forever\n${show(hostIp, isIpv6 ? 64 : 24)}${held}`,

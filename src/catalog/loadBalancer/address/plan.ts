@@ -82,7 +82,12 @@ export function turnsOf({ hosts, address }: SharingSpec, facts: Facts): Turns {
   const rest = hosts.filter(host => host !== holder)
   const incompatible = hosts.filter(isIncompatible)
   if (incompatible.length > 0)
-    return { hosts: [holder, ...rest], holder, isNew: true, stop: incompatible.filter(host => host !== holder) }
+    return {
+      hosts: [holder, ...rest],
+      holder,
+      isNew: true,
+      stop: incompatible.filter(host => host !== holder),
+    }
   const isNew = !hosts.some(isConfigured)
   if (isNew) return { hosts: [holder, ...rest], holder, isNew, stop: [] }
   return {

@@ -1,6 +1,5 @@
 import { paths } from './keepalivedConfig.ts'
 
-
 /** Lists the host's IP addresses. The argument, the shared address, is used only by simulated hosts. */
 export const addresses = 'exec ip -o address show'
 

@@ -28,6 +28,10 @@ export function status(spec: SharingSpec, facts: Facts): StatusRow {
     }
   if (host !== undefined) return { item, host, state: 'ok', detail: `${host} has it` }
   if (unknownHosts.length > 0)
-    return { item, state: 'unknown', detail: `could not ask ${unknownHosts.join(', ')}, and nobody else has it` }
+    return {
+      item,
+      state: 'unknown',
+      detail: `could not ask ${unknownHosts.join(', ')}, and nobody else has it`,
+    }
   return { item, state: 'degraded', detail: 'no balancer has it' }
 }

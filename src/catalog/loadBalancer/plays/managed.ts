@@ -49,12 +49,26 @@ export function activate(rendering: Rendered, on?: HostName, replacedService?: s
   const script = programs[rendering.service].activateScript
   const activateCommand = ['sh', '-c', script, `runbook-${rendering.service}-activate`]
   return [
-    ...(rendering.files ?? []).map(({ path, text, mode }) => ({ write: path, content: text, mode, ...target })),
-    { write: rendering.candidate, content: rendering.text, mode: '0644', replaces: rendering.config, ...target },
+    ...(rendering.files ?? []).map(({ path, text, mode }) => ({
+      write: path,
+      content: text,
+      mode,
+      ...target,
+    })),
+    {
+      write: rendering.candidate,
+      content: rendering.text,
+      mode: '0644',
+      replaces: rendering.config,
+      ...target,
+    },
     { exec: { argv: rendering.test }, timeoutSeconds: 30, ...target },
     {
       exec: {
-        argv: replacedService === undefined ? activateCommand : ['sh', '-c', makeWay, 'runbook-make-way', replacedService, ...activateCommand],
+        argv:
+          replacedService === undefined
+            ? activateCommand
+            : ['sh', '-c', makeWay, 'runbook-make-way', replacedService, ...activateCommand],
       },
       timeoutSeconds: 240,
       ...target,
@@ -83,7 +97,11 @@ function configure(context: Context, spec: ManagedSpec, host: HostName): Step {
       ...activate(rendering, undefined, replaced),
       ...(runtime ? [runtime.setState('ready', servers), { await: up, withinSeconds: 120 }] : []),
     ],
-    goal: [...activeChecks(host, spec, rendering), ...up, ...(replaced ? [{ ...askBalancer(replaced, host), is: null }] : [])],
+    goal: [
+      ...activeChecks(host, spec, rendering),
+      ...up,
+      ...(replaced ? [{ ...askBalancer(replaced, host), is: null }] : []),
+    ],
     ...(replaced && { risk: 'interrupts' }),
     ...(hosts.length > 0 && { mayFollow: { checks: up, hosts } }),
     withinSeconds: 30,
@@ -92,7 +110,12 @@ function configure(context: Context, spec: ManagedSpec, host: HostName): Step {
 }
 
 /** Returns the hosts that the running balancer does not report as up: unhealthy, drained or not yet configured. */
-function notServing(runtime: RuntimeApi, facts: Facts, balancer: HostName, allPools: readonly Pool[]): readonly HostName[] {
+function notServing(
+  runtime: RuntimeApi,
+  facts: Facts,
+  balancer: HostName,
+  allPools: readonly Pool[],
+): readonly HostName[] {
   const running = answerTo(ask(runtime.fact, balancer), facts)
   if (!running) return []
   const notUp = allPools.flatMap(({ name, servers }) =>

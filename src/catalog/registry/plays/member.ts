@@ -55,7 +55,8 @@ export function memberStep(context: Context, spec: RegistrySpec, turn: Turn): St
   const seesPrevious = previous === undefined || isMirror ? [] : [sees(topology, spec, host, previous)]
   const remount = outdatedExport(topology, facts, host) && nfsMount(topology, host)?.change
   const otherMemberChecks = current?.state === 'serving' ? isCovered(topology, spec, facts, order, host) : []
-  const interruptsClients = current?.state === 'serving' && (otherMemberChecks.length === 0 || isIncompatible(spec, current))
+  const interruptsClients =
+    current?.state === 'serving' && (otherMemberChecks.length === 0 || isIncompatible(spec, current))
   return {
     ...plain,
     id: `registry.member@${host}`,
