@@ -1,8 +1,9 @@
-import { answerTo, type Facts } from '../../plan/fact.ts'
+import { answerTo, ask, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { askBalancer, askHaproxy, askMembers } from '../loadBalancer/facts.ts'
+import { askBalancer, askMembers } from '../loadBalancer/facts.ts'
 import { MOVED } from '../loadBalancer/pools.ts'
+import { programs } from '../loadBalancer/programs.ts'
 import { rendered } from '../loadBalancer/rendered.ts'
 import { servedBy } from './registries.ts'
 
@@ -36,13 +37,16 @@ export function ledNow(
     seen.add(members === undefined ? undefined : spec.hosts.some(host => members?.[host] === true))
   } else
     for (const on of loadBalancer.hosts) {
-      if (loadBalancer.kind === 'haproxy') {
-        const haproxy = answerTo(askHaproxy(on), facts)
-        seen.add(haproxy === undefined ? undefined : haproxy?.servers[MOVED] !== undefined)
+      const { runtime } = programs[loadBalancer.kind]
+      if (runtime) {
+        const state = answerTo(ask(runtime.fact, on), facts)
+        seen.add(state === undefined ? undefined : state?.servers[MOVED] !== undefined)
       } else {
-        const nginx = answerTo(askBalancer('nginx', on), facts)
+        const loaded = answerTo(askBalancer(loadBalancer.kind, on), facts)
         seen.add(
-          nginx === undefined ? undefined : nginx?.description === rendered(moved, loadBalancer).description,
+          loaded === undefined
+            ? undefined
+            : loaded?.description === rendered(moved, loadBalancer).description,
         )
       }
     }

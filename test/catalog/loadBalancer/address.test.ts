@@ -253,7 +253,7 @@ describe('what speaks against an address', () => {
       [factKey({ fact: 'loadBalancer.keepalived', host: 'lb1' }), null],
     ])
     expect(loadBalancer.findings(topology, own).map(({ message }) => message)).toEqual([
-      `lb1 has ${IP} for good, not by keepalived, and would keep it`,
+      `lb1 has ${IP} as a static address, so keepalived could not move it`,
     ])
     const rival = (id: number, ip: string) => ({ routers: [{ id, ips: [ip] }] })
     expect(seen('loadBalancer.others', rival(51, '198.51.100.99'), { ip: IP })).toEqual(['RB0636 lb1'])
