@@ -26,7 +26,7 @@ export type RuntimeState = LoadedConfig & {
 
 export type ExecOp = Extract<Op, { exec: unknown }>
 
-export interface ConfigInput {
+interface ConfigInput {
   readonly cluster: string
   readonly pools: readonly Pool[]
   /** Hosts to mark as down, for programs that cannot drain servers at run time. */
