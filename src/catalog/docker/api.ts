@@ -1,15 +1,11 @@
 import type { Op, Value } from '../../plan/step.ts'
 
-/**
- * A line of a bootstrapper's log that means failure whatever the exit code says, in every form it is printed: key-value without a
- * terminal, the short form with one (with or without colour), JSON lines.
- */
+/** Matches a fatal installer log line (key-value, terminal or JSON format), whatever the exit code. */
 export const FATAL_LINE = String.raw`level=fatal|FATA(\x1b\[0m)?\[|"level":\s*"fatal"`
 
 /**
- * A POST to the host's own engine over its socket. The body goes on standard input, so it may hold secrets, which the docker
- * command would want as arguments. The engine answers errors as {"message": …} with any status: `failsOn` sees that line.
- * curl is there on every host that passed the preflight (RB0801).
+ * Sends a POST to the local Docker socket. The body goes on stdin, which keeps secrets out of process arguments. Errors
+ * arrive as {"message": …} with any HTTP status, so `failsOn` matches the output.
  */
 export function enginePost(
   path: string,
@@ -31,7 +27,7 @@ export function enginePost(
   }
 }
 
-/** JSON text with references in it: strings and numbers are written as JSON, `{json: value}` puts a reference in as a JSON string. */
+/** Builds a JSON object whose values may be references that are resolved at run time. */
 export function jsonBody(members: { readonly [name: string]: Value | readonly Value[] }): Value {
   const parts: Value[] = []
   for (const [name, value] of Object.entries(members)) {

@@ -4,10 +4,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { usedHosts } from '../usedHosts.ts'
 import { askEngine } from './preflight.ts'
 
-/**
- * Read-only. Looks into the data folder of an engine that is off: whether it belongs to a swarm, and name, image and published TLS port of
- * the containers of UCP's controller and DTR. Prints `unreadable` where the folder has content that cannot be read.
- */
+/** Reads swarm membership and the UCP and DTR containers from the data folder of a stopped Docker Engine. */
 export const asleepScript = `root=$({ cat /etc/docker/daemon.json; systemctl cat docker; } 2>/dev/null |
   sed -n 's/.*"data-root" *: *"\\([^"]*\\)".*/\\1/p; s/^ExecStart=.*--data-root[= ]\\([^ ]*\\).*/\\1/p' | head -n 1)
 root=\${root:-/var/lib/docker}
@@ -25,13 +22,12 @@ grep -lsE '"Name":"/(ucp-controller|dtr-[a-z-]+-[0-9a-f]{12})"' "$root"/containe
 done
 echo end`
 
-/** The state that a stopped engine keeps on disk. */
 export type Asleep = {
-  /** False: the data folder could not be read, so anything may be in it. */
+  /** False if the data folder could not be read; its content is then unknown. */
   readonly readable: boolean
   readonly member: boolean
   readonly manager: boolean
-  /** By name. `version` is the tag of the image. */
+  /** Containers by name. `version` is the image tag. */
   readonly containers: { readonly [name: string]: { readonly version: string; readonly httpsPort?: number } }
 }
 
@@ -64,10 +60,10 @@ export function askAsleep(host: HostName) {
   return ask(asleep, host)
 }
 
-/** A host whose engine is off and holds, or may hold, a part of a cluster. */
+/** A host whose engine is stopped and whose disk may hold swarm data. */
 export type Sleeper = Asleep & { readonly host: HostName }
 
-/** Hosts of a playbook with DTR that have no role any more. A replica that was replaced may still be there. */
+/** Returns the hosts without a role in a DTR playbook. Such a host may still hold a replaced replica. */
 export function findFormerHosts(topology: Topology): readonly HostName[] {
   const { docker, dtr, roles } = topology
   const hasRole = (host: HostName): boolean =>
@@ -75,7 +71,7 @@ export function findFormerHosts(topology: Topology): readonly HostName[] {
   return dtr ? usedHosts(topology).filter(host => !hasRole(host)) : []
 }
 
-/** Hosts whose engines are off, without those whose disks show that they never were in a swarm. */
+/** Returns the hosts with a stopped engine whose data folder shows swarm membership or is unreadable. */
 export function findSleepers(topology: Topology, facts: Facts): readonly Sleeper[] {
   return [...topology.docker.hosts, ...findFormerHosts(topology)].flatMap(host => {
     if (answerTo(askEngine(topology, host), facts)?.running !== false) return []

@@ -16,9 +16,8 @@ const SECTION = 'Docker Engine'
 const UNIT = 'docker'
 
 /**
- * An engine of the playbook's version on every host, one step each. Facts steer the means: it is installed where it is missing, and
- * started where it is there, and upgraded where it is older, one host at a time. A newer one is left alone: the plan stops before it.
- * Where engine, UCP and registry have to take turns, the whole of that upgrade comes first.
+ * Installs, starts or upgrades Docker Engine on every host. Upgrades run one host at a time. If engine, UCP and DTR
+ * must be upgraded alternately, that whole sequence runs first.
  */
 export const converge: Play = given => {
   const climb = climbOf(given.topology, given.facts)
@@ -29,13 +28,13 @@ export const converge: Play = given => {
   const { topology, facts, after } = context
   const upgrades = new Map<HostName, Step>()
   const due = outdated(topology, facts)
-  // An engine that an earlier run has upgraded must run again before the next one is touched.
+  // An engine that an earlier run upgraded must be started before the next engine is upgraded.
   const stopped = topology.docker.hosts.filter(host => {
     const engine = answerTo(askEngine(topology, host), facts)
     return engine?.running === false && engine.asWanted
   })
   let last = [...after, ...stopped.map(host => `docker.engine@${host}`)]
-  // Its restart would help nobody, and hide from the person who unlocks or mends the swarm there what was wrong.
+  // Skip hosts whose swarm is locked, failed or pending: a restart would hide the cause from the operator.
   const halted = due.filter(host => haltedAs(facts, host))
   for (const host of due.filter(one => !halted.includes(one))) {
     const step = upgradeStep(topology, facts, host, last)
@@ -49,12 +48,12 @@ export const converge: Play = given => {
   return [...taken, ...engines]
 }
 
-/** An engine on every host: installed where there is none, else started. Nothing is upgraded. */
+/** Installs Docker Engine where it is missing and starts it elsewhere. Never upgrades. */
 export const present: Play = ({ topology, facts, after }) => {
   const { docker } = topology
   return docker.hosts.map(host => {
     const seen = answerTo(askEngine(topology, host), facts)
-    // Nothing seen, as in a plan made without the hosts, is taken for a bare host.
+    // An offline plan has no facts and assumes that no engine is installed.
     const isMissing = seen === null || facts.size === 0
     return docker.install && isMissing
       ? installStep(host, topology, docker.install, after)
@@ -63,8 +62,8 @@ export const present: Play = ({ topology, facts, after }) => {
 }
 
 /**
- * An engine answers once it has tried to start its containers. Where the managers have struck its node off, it waits 20 s for each one on an
- * overlay network, one after another: 180 s with a registry replica [moby/moby#32607; seen on real hosts].
+ * Start timeout. On a node removed from its swarm, the engine waits 20 s for each overlay network container before it
+ * responds: 180 s were measured with a DTR replica [moby/moby#32607].
  */
 const startSeconds = 600
 
@@ -76,7 +75,7 @@ function startStep(
   isOff: boolean,
 ): Step {
   const isInstalled: Check = { ...askEngine({ docker }, host), is: { asWanted: true } }
-  // Any answer will do. Naming the question here has it asked, in a second round, only of engines that are off.
+  // This check accepts any answer. Its only purpose is to have the stopped engine's data folder read.
   const diskIsRead: readonly Check[] = isOff ? [{ ...askAsleep(host), is: {} }] : []
   const title = `Start Docker Engine on ${host}, also at boot`
   const step = service(
@@ -104,14 +103,14 @@ function installStep(
     section: SECTION,
     host,
     needs,
-    // An engine of another version is somebody's running engine: it is upgraded on purpose or not at all.
+    // Installing must never replace an engine of another version; only an upgrade step does that.
     requires: [{ fact: 'docker.otherengine', host, args: { wanted: docker.version }, is: null }],
     goal: [engineRuns(docker, host), serviceRuns(host, UNIT)],
     run: [
       ...packages.send,
       ...packages.source,
       ...packages.install,
-      // Debian's packages start what they bring, the others do not.
+      // Debian packages start the service on installation; RPM packages do not.
       ...startAlsoAtBoot(UNIT, 120),
     ],
     withinSeconds: 60,

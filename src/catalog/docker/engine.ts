@@ -2,16 +2,16 @@ import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { DockerSpec } from '../../playbook/topology.ts'
 import { askEngine } from './preflight.ts'
 
-/** The engine of a host is there, runs, and is of the playbook's version. */
+/** Checks that Docker Engine is running on the host in the playbook's version. */
 export function engineRuns(docker: DockerSpec, host: HostName): Check {
   return { ...askEngine({ docker }, host), is: { running: true, asWanted: true } }
 }
 
-/** Where the packages come from: key first, then source. Nothing where the system has its sources already. */
+/** Returns the operations that add the signing key and package repository, if the playbook names them. */
 export function sourceOps({ manager, source, key }: NonNullable<DockerSpec['install']>): readonly Op[] {
   const ops: Op[] = []
   if (manager === 'apt') {
-    // apt reads armoured keys only from files that end in .asc, binary ones only from .gpg.
+    // apt reads ASCII-armoured keys only from .asc files and binary keys only from .gpg files.
     const ending = key?.file.endsWith('.gpg') ? 'gpg' : 'asc'
     if (key)
       ops.push({ write: `/etc/apt/trusted.gpg.d/runbook-docker.${ending}`, content: key, mode: '0644' })

@@ -2,102 +2,101 @@ import { createHash } from 'node:crypto'
 import { osOf } from '../os/bareHost.ts'
 import type { Estate } from '../../twin/estate.ts'
 
-/** A container on a host of the twin. */
+/** A container on a simulated host. */
 export interface TwinContainer {
   image: string
-  /** Virtual time from which it runs; before that `docker ps` says Created. */
+  /** Simulated start time. Before this time `docker ps` shows "Created". */
   startsMs: number
-  /** Virtual time from which its health check says healthy; null: it has none. */
+  /** Simulated time at which the container becomes healthy; null if it has no health check. */
   healthyMs: number | null
-  /** Stopped, with this code; null: it runs. */
+  /** Null while the container is running. */
   exitCode: number | null
   labels: { [name: string]: string }
 }
 
-/** What the twin's engine keeps of a host, at `state.docker`. Absent until something is there to keep. */
+/** State of a simulated Docker Engine, stored in the host's `state.docker`. */
 export interface EngineState {
-  /** The swarm it belongs to, a key of `estate.shared.swarms`; null: none. */
+  /** Id of the engine's swarm (a key of `estate.shared.swarms`); null outside a swarm. */
   swarm: string | null
-  /** Id of its own node there. */
+  /** The host's node id in the swarm. */
   node?: string
-  /** It belongs to that swarm and takes no part: locked until somebody gives the key, in error, or pending. `said`: what the engine says of it. */
+  /** Set while the swarm member is locked, failed or pending. `said` is the engine's error message. */
   halted?: { state: 'locked' | 'error' | 'pending'; said: string }
-  /** A manager that was started without the others: pending until there is a leader. */
+  /** True for a manager started without its peers. Such a manager is pending until a leader is elected. */
   startedAlone?: true
-  /** It asks this manager ('ADDRESS:2377') to be let into a swarm, and was not yet. */
+  /** Manager address ('ADDRESS:2377') of a join attempt that has not completed. */
   asks?: string
   containers: { [name: string]: TwinContainer }
-  /** By bootstrapper the images that it lists, once they are there. */
+  /** Pulled images, grouped by the installer image that lists them. */
   images?: { [bootstrapper: string]: string[] }
-  /** Volumes with the files in them. */
   volumes: {
     [name: string]: { driver: string; options: { [name: string]: string }; files: { [path: string]: string } }
   }
 }
 
-/** A node of the twin's swarm. Its id follows from cluster and hostname, so equal histories give equal estates. */
+/** A simulated swarm node. Node ids derive from cluster id and hostname, so simulations are deterministic. */
 export interface TwinNode {
   hostname: string
   role: 'manager' | 'worker'
   addr: string
   availability: 'active' | 'pause' | 'drain'
   labels: { [name: string]: string }
-  /** Names of the services' tasks that run on it. */
+  /** Names of the service tasks running on the node. */
   tasks?: string[]
-  /** Virtual time at which its availability became drain: its tasks end TASKS_END_AFTER_MS later. */
+  /** Simulated time of the drain. The node's tasks end TASKS_END_AFTER_MS later. */
   drainedMs?: number
-  /** Virtual time at which it was demoted: what only managers carry goes RECONCILED_AFTER_MS later. */
+  /** Simulated time of the demotion. Manager containers disappear RECONCILED_AFTER_MS later. */
   demotedMs?: number
-  /** Virtual time at which its engine fell silent: its managers call it ready until they have missed it for MISSED_AFTER_MS. */
+  /** Simulated time at which the engine stopped responding. The node stays "Ready" for MISSED_AFTER_MS. */
   silentMs?: number
   joinedMs: number
-  /** Virtual time from which managers list it as ready (and reachable). */
+  /** Simulated time from which managers list the node as ready. */
   readyMs: number
 }
 
-/** Containers that a global service of the swarm puts on every node of a role, so many milliseconds after it joined. */
+/** A container that a global swarm service starts on every node of a role, `afterMs` after the node joins. */
 export interface TwinAgent {
   role: 'manager' | 'worker'
   name: string
   image: string
   afterMs: number
   healthyAfterMs: number | null
-  /** Virtual time at which the service began. */
+  /** Simulated time at which the service was created. */
   sinceMs: number
-  /** Only on nodes with (true) or without (false) this label; absent: on all of its role. */
+  /** Restricts the container to nodes with (`is: true`) or without (`is: false`) the label. */
   labelled?: { name: string; is: boolean }
 }
 
-/** A swarm of the twin, at `estate.shared.swarms[clusterId]`. Node ids are keys. */
+/** A simulated swarm, stored in `estate.shared.swarms[clusterId]`. */
 export interface TwinSwarm {
   tokens: { manager: string; worker: string }
-  /** Autolock is on, and this opens a manager whose engine was restarted. */
+  /** Key that unlocks a restarted manager. Set only when autolock is on. */
   unlockKey?: string
   nodes: { [id: string]: TwinNode }
   configs: { [name: string]: string }
-  /** What it was started with, where that is not the engine's own. */
+  /** Address pools given to `swarm init`; undefined means Docker's default. */
   pools?: string[]
   subnetSize?: number
   dataPathPort?: number
   agents: TwinAgent[]
-  /** Overlay networks that somebody made. */
+  /** Names of user-created overlay networks. */
   networks?: string[]
-  /** Names of services that are not UCP's. */
+  /** Names of the services that do not belong to UCP. */
   services?: string[]
-  /** Ids of nodes that were struck off: none is given again. */
+  /** Ids of removed nodes, kept so that no id is reused. */
   struck?: string[]
 }
 
-/** Tasks have this long to end when their node is drained (the default grace period of services). */
+/** Time until the tasks of a drained node end (Docker's default stop grace period). */
 export const TASKS_END_AFTER_MS = 10_000
-/** UCP takes its manager components off a demoted node in about this time (its agent reconciles; minutes on real hosts). */
+/** Time until UCP removes its manager containers from a demoted node. Real hosts take minutes. */
 const RECONCILED_AFTER_MS = 45_000
-/** Three heartbeats of five seconds. Seen in the lab: a manager was `Ready` and `Unreachable` 11 s after its engine had stopped. */
+/** Time until managers mark an unresponsive node as down: three heartbeats of five seconds. */
 export const MISSED_AFTER_MS = 15_000
-/** A node is listed as ready this long after it joined. */
+/** Delay between a node joining and being listed as ready. */
 export const READY_AFTER_MS = 3_000
 
-/** What the engine of a host keeps; made when missing, so only effects may call it. */
+/** Returns the host's mutable engine state, creating it if missing. Read-only code uses `peekEngine`. */
 export function engineState(estate: Estate, host: string): EngineState {
   const state = estate.hosts[host]?.state
   if (!state) throw new Error(`no host ${host}`)
@@ -105,7 +104,7 @@ export function engineState(estate: Estate, host: string): EngineState {
   return state['docker'] as unknown as EngineState
 }
 
-/** What the engine of a host keeps, for reading. */
+/** Returns the host's engine state without modifying the simulation. */
 export function peekEngine(estate: Estate, host: string): EngineState {
   return (
     (estate.hosts[host]?.state['docker'] as unknown as EngineState | undefined) ?? {
@@ -116,7 +115,7 @@ export function peekEngine(estate: Estate, host: string): EngineState {
   )
 }
 
-/** The version of the engine on a host; undefined when none is installed. */
+/** Returns the installed Docker Engine version, or undefined if no engine is installed. */
 export function engineVersion(estate: Estate, host: string): string | undefined {
   const { packages } = osOf(estate, host)
   const installed = Object.entries(packages).find(([name]) =>
@@ -125,7 +124,6 @@ export function engineVersion(estate: Estate, host: string): string | undefined 
   return installed === undefined ? undefined : /(?:^|:)(\d+(?:\.\d+)+(?:m\d+)?)/.exec(installed[1])?.[1]
 }
 
-/** True when a host is on and its engine runs. */
 export function engineIsUp(estate: Estate, host: string): boolean {
   const on = estate.hosts[host]?.up === true
   return (
@@ -133,7 +131,6 @@ export function engineIsUp(estate: Estate, host: string): boolean {
   )
 }
 
-/** The swarm a host belongs to, with its key; undefined when it is in none. */
 export function swarmOf(
   estate: Estate,
   host: string,
@@ -144,13 +141,13 @@ export function swarmOf(
   return id === null || !swarm ? undefined : { id, swarm }
 }
 
-/** What an engine says of a swarm that waits for its key [moby: daemon/cluster/errors.go]. */
+/** Docker's error message for a locked swarm [moby: daemon/cluster/errors.go]. */
 const LOCKED =
   'Swarm is encrypted and needs to be unlocked before it can be used. Please use "docker swarm unlock" to unlock it.'
 
 /**
- * The engine of a host stops, if only to start again. With autolock on, a manager waits for its key from then on. A drained node is given no
- * place on an overlay network, where a registry's containers are: they stay down [seen on real hosts, engine 20.10].
+ * Simulates an engine stop or restart. With autolock on, a manager becomes locked. On a drained node, DTR containers
+ * cannot attach to their overlay network and stay down (observed with engine 20.10).
  */
 export function engineStops(estate: Estate, host: string): void {
   const own = nodeOf(estate, host)?.node
@@ -162,7 +159,6 @@ export function engineStops(estate: Estate, host: string): void {
     if ('com.docker.dtr.replica' in one.labels) one.exitCode ??= 128
 }
 
-/** The host's own node and its id; undefined when it is in no swarm. */
 export function nodeOf(
   estate: Estate,
   host: string,
@@ -174,12 +170,11 @@ export function nodeOf(
   return node && { id, node }
 }
 
-/** The host of the twin that calls itself so. */
 export function hostCalled(estate: Estate, hostname: string): string | undefined {
   return Object.keys(estate.hosts).find(host => osOf(estate, host).hostname === hostname)
 }
 
-/** True when a node's engine can be reached by its managers and still takes part. */
+/** True if the node's engine is running, reachable and an active swarm member. */
 export function nodeIsUp(estate: Estate, node: TwinNode): boolean {
   const host = hostCalled(estate, node.hostname)
   if (host === undefined || estate.hosts[host]?.state['cutOff'] === true) return false
@@ -187,13 +182,13 @@ export function nodeIsUp(estate: Estate, node: TwinNode): boolean {
   return takesPart && nodeOf(estate, host)?.node === node
 }
 
-/** True when more than half of a swarm's managers are up. A manager votes from the moment it is ready. */
+/** True if more than half of the swarm's managers are up. */
 export function hasQuorum(estate: Estate, swarm: TwinSwarm): boolean {
   const managers = Object.values(swarm.nodes).filter(node => node.role === 'manager')
   return managers.filter(node => nodeIsUp(estate, node)).length > managers.length / 2
 }
 
-/** Starts a swarm with the host as its only manager; answers its id. */
+/** Creates a swarm with the host as its only manager and returns the swarm id. */
 export function startSwarm(estate: Estate, host: string, addr: string): string {
   const { hostname } = osOf(estate, host)
   const id = base36(`cluster ${hostname}`, 25)
@@ -211,7 +206,6 @@ export function startSwarm(estate: Estate, host: string, addr: string): string {
   return id
 }
 
-/** Makes a host a member of a swarm. */
 export function addNode(
   estate: Estate,
   host: string,
@@ -222,7 +216,7 @@ export function addNode(
   const { hostname } = osOf(estate, host)
   const swarm = (estate.shared['swarms'] as unknown as { [id: string]: TwinSwarm })[swarmId]
   if (!swarm) throw new Error(`no swarm ${swarmId}`)
-  // Ids are never used again: a machine that comes back under its old name is another node.
+  // Node ids are never reused: a host that rejoins under its old name becomes a new node.
   let id = nodeId(swarmId, hostname)
   for (let again = 2; swarm.nodes[id] || swarm.struck?.includes(id); again++)
     id = nodeId(swarmId, `${hostname} ${again}`)
@@ -241,7 +235,7 @@ export function addNode(
   }
 }
 
-/** Everything that runs or lies on a host: its own containers and those that the swarm's agents put there. */
+/** Returns all containers on a host, including those started by global swarm services. */
 export function containersOn(estate: Estate, host: string): { readonly [name: string]: TwinContainer } {
   const own = peekEngine(estate, host).containers
   const member = nodeOf(estate, host)
@@ -268,7 +262,6 @@ export function containersOn(estate: Estate, host: string): { readonly [name: st
   return { ...Object.fromEntries(given), ...own }
 }
 
-/** The same for one name, without looking at the others. */
 export function containerOn(estate: Estate, host: string, name: string): TwinContainer | undefined {
   return peekEngine(estate, host).containers[name] ?? containersOn(estate, host)[name]
 }
@@ -283,7 +276,7 @@ function token(clusterId: string, role: string): string {
 
 const hashed = new Map<string, string>()
 
-/** Asked for the same few names over and over, so the hash is kept. */
+/** Derives an id from a seed. Hashes are cached because the same few seeds recur. */
 function base36(seed: string, length: number): string {
   let long = hashed.get(seed)
   if (long === undefined) {

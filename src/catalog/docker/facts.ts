@@ -4,20 +4,19 @@ import { atLeast, coversVersion } from '../../plan/version.ts'
 import { isMissing, member, objectOf, parseJson, textArg } from '../os/text.ts'
 import { facts as swarmFacts } from './swarmFacts.ts'
 
-/** True when the engine's client says that no engine listens. */
+/** True if the docker client could not connect to the daemon. */
 function isStopped(exit: Exit): boolean {
   return /Cannot connect to the Docker daemon|[Ff]ailed to connect to the docker API/.test(exit.stderr)
 }
 
 export type Engine = {
-  /** The client's where it does not run: both come in one release. */
+  /** Server version, or the client version while the engine is stopped. */
   readonly version: string
   readonly running: boolean
-  /** Also true when nothing is asked for. */
+  /** True if the version matches the wanted version, or if no version was specified. */
   readonly asWanted: boolean
 }
 
-/** The engine of a host. Undefined when one is there and does not answer. */
 export const engine: Fact<Engine> = {
   name: 'docker.engine',
   subject: (_, host) => `Docker Engine on ${host}`,
@@ -42,7 +41,7 @@ export const engine: Fact<Engine> = {
   },
 }
 
-/** Asks with the same words as `docker.engine`. What an upgrade on the way promises still holds when it is over. */
+/** Checks for a minimum version, so an intermediate upgrade step still counts as done after later upgrades. */
 export const reached: Fact<{ readonly reached: boolean; readonly running: boolean }> = {
   name: 'docker.reached',
   subject: (_, host) => `the new Docker Engine on ${host}`,
@@ -58,7 +57,7 @@ export const reached: Fact<{ readonly reached: boolean; readonly running: boolea
   },
 }
 
-/** Asks with the same words as `docker.engine`, so it costs nothing beside it. */
+/** Uses the same command as `docker.engine`, so this fact costs no extra round trip. */
 export const otherEngine: Fact<{ readonly version: string }> = {
   name: 'docker.otherengine',
   about: 'An engine of another version than args {wanted}: null if there is none, else {version}.',
@@ -71,21 +70,20 @@ export const otherEngine: Fact<{ readonly version: string }> = {
 }
 
 export type Container = {
-  /** False for exited, created and dead ones. */
+  /** False for created, paused, exited and dead containers. */
   readonly up: boolean
-  /** Null without a health check, else healthy, unhealthy or starting. */
+  /** 'healthy', 'unhealthy' or 'starting'; null if the container has no health check. */
   readonly health: string | null
   readonly image: string
 }
 
-/** Containers by the beginning of their names. None without an engine. */
 export const containers: Fact<{ readonly [name: string]: Container }> = {
   name: 'docker.containers',
   subject: (_, host) => `containers on ${host}`,
   about:
     'Containers whose names begin with args {prefix}, including stopped ones: {[name]: {up, health, image}}.',
   scope: 'cluster',
-  // The filter only keeps the answer short; it matches anywhere in a name.
+  // Docker's name filter matches substrings, so `parse` checks the prefix again.
   probe: args => ({
     argv: [
       ...['docker', 'ps', '--all', '--no-trunc', '--filter', `name=${textArg(args, 'prefix')}`],
@@ -99,7 +97,7 @@ export const containers: Fact<{ readonly [name: string]: Container }> = {
     for (const line of exit.stdout.split('\n').filter(text => text !== '')) {
       const [names, image, status, more] = line.split('|')
       if (!names || image === undefined || status === undefined || more !== undefined) return undefined
-      // Old links put further names behind a comma.
+      // Legacy container links add further comma-separated names.
       const name = names.split(',')[0] ?? ''
       if (name.startsWith(textArg(args, 'prefix'))) found[name] = { ...stateOf(status), image }
     }
@@ -120,7 +118,7 @@ const MISSING_OBJECT = /No such (container|volume)/i
 type Labels = { readonly [name: string]: Json }
 
 export const container: Fact<{
-  /** created, running, paused, restarting, exited or dead */
+  /** Container status: created, running, paused, restarting, exited or dead. */
   readonly state: string
   readonly image: string
   readonly labels: Labels
@@ -166,7 +164,6 @@ export const volume: Fact<{
   },
 }
 
-/** All questions this folder can put. */
 export const facts: readonly Fact[] = [
   engine,
   reached,
@@ -177,7 +174,6 @@ export const facts: readonly Fact[] = [
   ...swarmFacts,
 ]
 
-/** Containers of a host whose names begin so. */
 export function askContainers(host: HostName, prefix: string) {
   return ask(containers, host, { prefix })
 }

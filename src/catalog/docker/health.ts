@@ -9,14 +9,14 @@ import { askNodes } from './swarmFacts.ts'
 
 type Verdict = Pick<ProductHealth, 'state' | 'verdict' | 'recipe'>
 
-/** The versions of the engines that run, and the one that is wanted. */
+/** Returns the installed engine versions and the version that the playbook specifies. */
 export function engineVersions(topology: Topology, facts: Facts): Pick<ProductHealth, 'versions' | 'wanted'> {
   const engines = topology.docker.hosts.map(host => answerTo(askEngine(topology, host), facts))
   const versions = [...new Set(engines.flatMap(engine => engine?.version ?? []))]
   return { versions: versions.sort(compareVersions), wanted: topology.docker.version }
 }
 
-/** The engines; with UCP also the swarm that they make, which is a product of its own without it. */
+/** Reports the health of the engines. With UCP, the report also covers the swarm. */
 export function health(topology: Topology, facts: Facts): ProductHealth {
   const verdict = topology.swarm ? enginesVerdict(topology, facts) : swarmVerdict(topology, facts)
   return { product: 'Docker Engine', ...engineVersions(topology, facts), ...verdict }
@@ -27,10 +27,7 @@ function enginesVerdict(topology: Topology, facts: Facts): Verdict {
   return engines.includes(undefined) ? untold : engines.includes(null) ? absent : well
 }
 
-/**
- * The swarm as a whole. Its majority is lost when a manager says that it sees no leader and none says that it does: a manager that cannot
- * be asked proves nothing.
- */
+/** Assesses swarm health. Quorum counts as lost only if the responding managers see no leader. */
 export function swarmVerdict(topology: Topology, facts: Facts): Verdict {
   const { managers = [], workers = [] } = swarmIn(topology) ?? {}
   if (managers.length === 0) return enginesVerdict(topology, facts)
@@ -42,7 +39,7 @@ export function swarmVerdict(topology: Topology, facts: Facts): Verdict {
   if (members.length === 0 && halted.length === 0) return asked.length === managers.length ? absent : untold
   const [through] = leading(members, facts)
   if (through === undefined && halted.length > 0) {
-    // A manager that is locked sees no leader, whoever leads.
+    // A locked manager cannot see the leader, so locked managers alone do not prove that quorum is lost.
     const isLost = members.length > 0 || managers.length - halted.length <= managers.length / 2
     const recipe = `nothing is to be removed or founded anew: ${waysBack(facts, managers, section).join('; ')}`
     return { ...(isLost ? { state: 'lost', verdict: ['lost majority'] } : untold), recipe }

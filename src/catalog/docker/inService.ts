@@ -9,7 +9,7 @@ import { isHealthy } from '../ucp/cluster.ts'
 
 type Front = 'ucp' | 'dtr'
 
-/** The products that a host was seen to serve by its own health check. The balancer is expected to agree. */
+/** Returns the load-balanced products (UCP, DTR) whose health check passes on the host. */
 export function findServedFronts(topology: Topology, facts: Facts, host: HostName): readonly Front[] {
   const { ucp, dtr } = topology
   const replica = dtr?.replicas.find(one => one.host === host)
@@ -22,7 +22,7 @@ export function findServedFronts(topology: Topology, facts: Facts, host: HostNam
   return fronts.filter(isPooled)
 }
 
-/** For the goal of a step that takes a host out of the balancer and puts it back: the balancer sends it clients again. */
+/** Returns checks that the load balancer sends traffic to the host again after a drain. */
 export function isBackInService(
   topology: Topology,
   facts: Facts,
@@ -34,8 +34,8 @@ export function isBackInService(
 }
 
 /**
- * Ops to run before a host leaves the balancer: its healthy peers get clients. A new plan has no step for a peer whose change is done but
- * which an earlier run left out of the balancer, so that peer is put back here, and the step fails if it stays out.
+ * Waits until the host's healthy peers receive traffic, so that the host can be drained safely. Peers that an
+ * interrupted run left drained are re-enabled first.
  */
 export function waitForPeers(
   topology: Topology,

@@ -15,7 +15,6 @@ import { pages as rulePages, rules } from './rules.ts'
 import { spareFindings, sparePage } from './spare.ts'
 import { unlockKey } from './unlock.ts'
 
-/** Docker Engine and its swarm mode. */
 export const docker: Product = {
   name: 'docker',
   wanted: topology => topology.docker.hosts.length > 0,

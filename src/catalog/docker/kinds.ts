@@ -1,6 +1,5 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-/** Pages of the engine's kinds of steps. */
 export const kinds: readonly KindPage[] = [
   {
     kind: 'docker.install',

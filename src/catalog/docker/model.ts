@@ -15,7 +15,6 @@ import { haltScript, refoundScript } from './refoundModel.ts'
 import { INSTALL_NAME } from './packages.ts'
 import { giveUpJoin, memberLines, swarmCommand, swarmInfo, unlock } from './swarmModel.ts'
 
-/** What a shell says of a program that is not there. */
 export function notFound(program: string): Exit {
   return exit(127, '', `sh: 1: ${program}: not found\n`)
 }
@@ -23,10 +22,7 @@ export function notFound(program: string): Exit {
 const NO_DAEMON =
   'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n'
 
-/**
- * How the twin's engine answers: versions, swarm, containers, volumes, configs, and the socket's API. What runs in a container
- * (`docker run`) is left to the models of the products; they may be sure that the engine is up.
- */
+/** Simulates the docker CLI and socket API. `docker run` is left to the UCP and DTR simulations. */
 export const model: Model = (line, host, estate, within) => {
   const [program, ...words] = line.argv
   if (program === 'sh' && words[2] === 'runbook-docker-unlocked') {
@@ -75,7 +71,7 @@ export const model: Model = (line, host, estate, within) => {
   return swarmCommand(verb, line.stdin, host, estate)
 }
 
-/** The output of `asleepScript`. */
+/** Simulates the script that reads the data folder of a stopped engine. */
 function listDisk(estate: Estate, host: string): Exit {
   const role = nodeOf(estate, host)?.node.role
   const containers = Object.entries(containersOn(estate, host))
@@ -89,7 +85,7 @@ function listDisk(estate: Estate, host: string): Exit {
   return exit(0, [...swarm, ...containers, 'end\n'].join('\n'))
 }
 
-/** Packages that came as files. The twin knows what the playbook's own are; what they need beside them is there. */
+/** Simulates installing uploaded package files. Dependencies are assumed to be present. */
 function fromFolder(
   [manager = '', folder = '', , ...sums]: readonly string[],
   host: string,
@@ -108,7 +104,7 @@ function fromFolder(
   return within?.({ argv, env: {} })
 }
 
-/** The command first, then the key where it left the engine locked. */
+/** Unlocks the swarm once the wrapped command has finished, if the command left the swarm locked. */
 function unlockedAfter(ended: Exit | Pending, key: string, host: string, estate: Estate): Exit | Pending {
   const open = (now: Estate, exit: Exit): Exit => {
     const isLocked = engineIsUp(now, host) && peekEngine(now, host).halted?.state === 'locked'
@@ -151,7 +147,7 @@ function versionText(version: string, up: boolean): Exit {
   return exit(0, `${JSON.stringify({ Client: client, Server: server })}\n`)
 }
 
-/** How `docker ps` words the state of a container at this time. */
+/** Formats the STATUS column of `docker ps`. */
 export function statusText(container: TwinContainer, clockMs: number): string {
   if (container.exitCode !== null) return `Exited (${container.exitCode}) 2 minutes ago`
   if (container.startsMs > clockMs) return 'Created'
@@ -181,7 +177,7 @@ function list(estate: Estate, host: string, words: readonly string[]): Exit {
 
 function passes(filter: string, name: string, container: TwinContainer, clockMs: number): boolean {
   const [key, value] = [filter.slice(0, filter.indexOf('=')), filter.slice(filter.indexOf('=') + 1)]
-  // The engine matches the expression against the name with its leading slash and without it.
+  // Docker matches the pattern against the name both with and without its leading slash.
   if (key === 'name') return new RegExp(value).test(name) || new RegExp(value).test(`/${name}`)
   if (key === 'health') return statusText(container, clockMs).includes(`(${value})`)
   if (key === 'label')

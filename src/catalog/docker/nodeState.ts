@@ -1,7 +1,7 @@
-/** One node as managers see it, in lower case. */
+/** A swarm node as listed by `docker node ls`, with states in lower case. */
 export type Node = {
   readonly id: string
-  /** Its id where it never told one [moby/moby#39411]. */
+  /** Falls back to the node id if the node never reported a hostname [moby/moby#39411]. */
   readonly hostname: string
   readonly role: 'manager' | 'worker'
   readonly state: string
@@ -12,8 +12,8 @@ export type Node = {
 }
 
 /**
- * Whether a node is there, as the managers see it. They call a manager that lost its power unreachable at once, and ready for a quarter of a
- * minute more: either says that it is down. 'unknown': they cannot tell yet, as just after a change of leader.
+ * Classifies a node as up, down or unknown (e.g. just after a leader change). A dead manager is listed as unreachable
+ * at once but as ready for another 15 s, so either field can mark the node as down.
  */
 export function seenAs({
   state,

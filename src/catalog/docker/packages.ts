@@ -5,8 +5,8 @@ import { installPackages } from '../os/steps.ts'
 import { sourceOps } from './engine.ts'
 
 /**
- * Words: MANAGER FOLDER KEEP, then a line for each package as sha256sum has it. Installs the packages that have come into the folder, and takes it
- * away. KEEP 'yes': nothing is removed for them. What they need has to be among them or on the host.
+ * Verifies and installs the packages in FOLDER, then deletes FOLDER. KEEP=yes forbids removing other packages.
+ * Arguments: MANAGER FOLDER KEEP, then one sha256sum line per package.
  */
 const INSTALL = `${APT}
 manager=$1 folder=$2 keep=$3
@@ -21,18 +21,18 @@ cd / && rm -rf -- "$folder"`
 
 export const INSTALL_NAME = 'runbook-docker-packages'
 
-/** What brings an engine to a host. */
+/** Operations that install Docker Engine, grouped by phase. */
 export interface EnginePackages {
-  /** Takes a while and harms nobody, so it comes before anything is taken down. */
+  /** Uploads the package files. Uploading is slow but harmless, so it runs before the host is drained. */
   readonly send: readonly Op[]
   readonly source: readonly Op[]
-  /** Starts or restarts it. */
+  /** Installs the packages, which may start or restart the engine. */
   readonly install: readonly Op[]
 }
 
 /**
- * From the playbook's bundle where it has packages for this version, else from the package source.
- * @param replaces they come in place of others
+ * Installs from the offline bundle if it has this version, otherwise from the package repository. `replaces` allows the
+ * package manager to remove conflicting packages.
  */
 export function enginePackages(
   { bundle }: Pick<Topology, 'bundle'>,

@@ -9,17 +9,16 @@ import { askNodes, askSwarm, type Swarm } from './swarmFacts.ts'
 import type { Node } from './nodeState.ts'
 import { engine } from './facts.ts'
 
-/** What is asked before a plan is made: engine and swarm of every host. */
+/** Returns the facts to collect before planning: engine and swarm state of every host. */
 export function asks(topology: Topology): readonly FactRef[] {
   return topology.docker.hosts.flatMap(host => [askEngine(topology, host), askSwarm(host)])
 }
 
-/** The engine of a host, compared with the playbook's version. */
 export function askEngine({ docker }: Pick<Topology, 'docker'>, host: HostName) {
   return ask(engine, host, { wanted: docker.version })
 }
 
-/** Findings over engines as seen on the hosts. */
+/** Reports missing engines, wrong or mixed versions, and overlay networks at risk from an upgrade. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   const found: Finding[] = []
   const versions = new Map<string, HostName>()
@@ -28,7 +27,7 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
     if (seen === null && !topology.docker.install) found.push(missing(host))
     if (!seen) continue
     const { version } = seen
-    // One that is upgraded is no reason to speak of mixed ones.
+    // Engines that differ from the playbook's version are left out of the mixed-version check.
     if (!seen.asWanted) {
       found.push(...otherVersion(topology, host, version))
       continue
@@ -44,12 +43,12 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   ])
 }
 
-/** The packages name another engine than runs, and the playbook's version means both: nothing is upgraded, and a new host would get that other one. */
+/** Warns if new hosts would get another patch version than existing hosts, although both match `docker.version`. */
 function otherPackage({ docker }: Topology, versions: ReadonlyMap<string, HostName>): readonly Finding[] {
   const engines = /^docker(?:-ee|-ce|\.io|-engine)?[=-](?:\d+:)?(\d+\.\d+\.\d+)/
   const named = docker.install?.packages.flatMap(one => engines.exec(one)?.[1] ?? [])[0]
   const [version = '', host = ''] = [...versions][0] ?? []
-  // Where there are several that is told already.
+  // Mixed versions on existing hosts are already reported by another finding.
   if (named === undefined || versions.size !== 1 || /^\d+\.\d+\.\d+/.exec(version)?.[0] === named) return []
   return [
     {
@@ -63,7 +62,7 @@ function otherPackage({ docker }: Topology, versions: ReadonlyMap<string, HostNa
   ]
 }
 
-/** Engines of a swarm that are to cross 18.09, from which on each node takes an address of every overlay network. */
+/** Warns about upgrades to 18.09 or later, where each node uses an address in every overlay network. */
 function tightNetworks(topology: Topology, facts: Facts): readonly Finding[] {
   const { docker } = topology
   const older = docker.hosts.filter(host => {
@@ -83,7 +82,7 @@ function tightNetworks(topology: Topology, facts: Facts): readonly Finding[] {
   ]
 }
 
-/** What of the swarm a host has told; undefined when it could not be told. */
+/** Returns one field of the swarm state that the host reported; undefined if the state is unknown. */
 export function swarmSays<Name extends keyof Swarm>(
   facts: Facts,
   host: HostName,
@@ -93,8 +92,8 @@ export function swarmSays<Name extends keyof Swarm>(
 }
 
 /**
- * A host that belongs to a swarm and takes no part in it: locked until somebody gives the key, in error, or pending, on its way back to managers
- * that list it. Its engine may tell neither its node nor its role then, which must not be read as that it has none.
+ * Returns why a swarm member is not participating, if that is the case. Such a host may report neither node id nor
+ * role, but is still a member.
  */
 export function haltedAs(facts: Facts, host: HostName): 'locked' | 'error' | 'pending' | undefined {
   const state = swarmSays(facts, host, 'state')
@@ -104,11 +103,7 @@ export function haltedAs(facts: Facts, host: HostName): 'locked' | 'error' | 'pe
     : undefined
 }
 
-/**
- * A host that asked to be let into a swarm and was not: the join ran out of its time and goes on by itself. No member of this one, since it has no
- * id and the managers have no node of its name. The engine takes no other join until it has left, and the step that makes it leave first sees
- * whether it has the certificate of any swarm.
- */
+/** True if the host's join timed out and the engine is still retrying. The engine refuses new joins meanwhile. */
 export function neverLetIn(facts: Facts, host: HostName): boolean {
   if (swarmSays(facts, host, 'state') !== 'pending' || swarmSays(facts, host, 'nodeId') !== null) return false
   const lists = managersAtWork(facts)
@@ -120,7 +115,7 @@ function isListed(nodes: readonly Node[], facts: Facts, host: HostName): boolean
   return nodes.some(node => (id ? node.id === id : node.hostname === host))
 }
 
-/** The nodes as each manager lists them that sees a leader. */
+/** Returns the node list of every manager that sees a leader. */
 function managersAtWork(facts: Facts): readonly (readonly Node[])[] {
   return [...facts.keys()].flatMap(key => {
     const [, host] = /^docker\.swarm@(\S+)$/.exec(key) ?? []
@@ -129,7 +124,7 @@ function managersAtWork(facts: Facts): readonly (readonly Node[])[] {
   })
 }
 
-/** What brings those of the hosts back that take no part in their swarm; none when there are none. @param section of the playbook that names them */
+/** Returns recovery advice for each host whose swarm is locked, failed or pending. */
 export function waysBack(
   facts: Facts,
   hosts: readonly HostName[],
@@ -150,8 +145,8 @@ export function waysBack(
 }
 
 /**
- * Managers that see a leader. Two groups can each have one where a swarm was founded anew from what was left, and those that were given up came back
- * together: they know the others as managers, and are none for them any more. Theirs is not the swarm.
+ * Returns the managers that see a leader. After `--force-new-cluster`, abandoned managers can elect a leader of their
+ * own; such managers are excluded because the new cluster no longer lists them.
  */
 export function leading(managers: readonly HostName[], facts: Facts): readonly HostName[] {
   const seen = managers.filter(host => swarmSays(facts, host, 'quorum') === true)
@@ -196,7 +191,6 @@ function mixed(host: HostName, version: string, other: string, otherHost: HostNa
   }
 }
 
-/** Pages of the codes of this folder, RB0820 to RB0839. */
 export const pages: readonly RulePage[] = [
   {
     code: 'RB0821',

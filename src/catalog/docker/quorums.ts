@@ -5,7 +5,7 @@ import { swarmIn } from '../swarm/swarmIn.ts'
 import { otherVoters } from '../ucp/leavers.ts'
 import { haltedAs } from './preflight.ts'
 
-/** The managers' raft group, also those that are none of the playbook's. A manager that does not say so may still be one, and counts as down. */
+/** Returns the Raft quorum of the swarm managers, including managers that the playbook does not name. */
 export function quorums(topology: Topology, facts: Facts): readonly Quorum[] {
   const managers = swarmIn(topology)?.managers ?? []
   if (managers.length === 0) return []
@@ -15,7 +15,7 @@ export function quorums(topology: Topology, facts: Facts): readonly Quorum[] {
       voters: [
         ...managers.map(host => {
           const ask = { fact: 'docker.swarm', host }
-          // One that is locked or in error does not say that it is a manager, and counts all the same, also when it is back.
+          // A locked or failed manager does not report its role but still counts as a voter.
           return haltedAs(facts, host) === undefined
             ? {
                 name: host,

@@ -3,7 +3,7 @@ import type { Check, Command, HostName, Op } from '../../plan/step.ts'
 import { member, parseJson, textArg } from '../os/text.ts'
 import { nodes, swarm } from './swarmFacts.ts'
 
-/** Every command used to bring a swarm back that lost the majority of its managers, with its source. A test holds the scripts against it. */
+/** Docker commands used to recover from quorum loss, with sources. A test compares the scripts with this list. */
 export const refoundCommands = [
   {
     name: 'force-new-cluster',
@@ -27,9 +27,8 @@ export const refoundCommands = [
 ] as const
 
 /**
- * Words: ADDRESS. Founds the swarm anew with this manager alone, where it has seen no leader for a quarter of a minute; services, tasks
- * and workers stay. What the command prints has a join token in it, so it is not shown. Then a snapshot is forced, so that the log with
- * the old managers is not read again when the engine starts next.
+ * Runs `--force-new-cluster` on address $1 if no leader appears within 15 s. The output contains a join token and is
+ * discarded. Then forces a Raft snapshot, so that a restart does not replay the old manager list.
  */
 export const REFOUND = `set -u
 leads() { docker node ls >/dev/null 2>&1; }
@@ -48,14 +47,11 @@ docker network create --driver overlay runbook-temporary >/dev/null && docker ne
 made=$?
 docker swarm update --snapshot-interval "$old" >/dev/null && exit "$made"`
 
-/** Stops the engine of this host, and what would start it at the next question. */
+/** Stops Docker and its socket unit, which would otherwise restart Docker on the next request. */
 export const HALT = `systemctl stop docker.socket 2>/dev/null
 exec systemctl stop docker`
 
-/**
- * Takes a host out of the swarm that only it believes in. One that is in a swarm with a leader is left alone; a leader that lost its majority
- * just now, as the other old managers were stopped, is still believed in for a while.
- */
+/** Leaves a stale swarm, unless the swarm still has a leader after 60 s (a lost quorum is noticed late). */
 export const LEAVE_OLD = `state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
 i=0
 while docker node ls >/dev/null 2>&1; do
@@ -65,7 +61,7 @@ while docker node ls >/dev/null 2>&1; do
 done
 [ "$state" = inactive ] || docker swarm leave --force || exit`
 
-/** Words: HOSTNAME, run on a manager. Strikes every node of that name off the list that is not ready. */
+/** Removes every node with hostname $1 that is not ready. Runs on a manager. */
 export const FORGET = `list=$(docker node ls --format '{{.ID}} {{.Hostname}} {{.Status}}') || exit
 printf '%s\\n' "$list" | while read -r id name state; do
   [ "$name" = "$1" ] || continue
@@ -73,7 +69,7 @@ printf '%s\\n' "$list" | while read -r id name state; do
   docker node rm --force "$id" || exit
 done`
 
-/** A snapshot after every change is a state to pass through. Asks with the words of `docker.swarm`. */
+/** Detects a snapshot interval of 1, which an interrupted quorum recovery can leave behind. */
 export const raft: Fact<{ readonly eager: boolean }> = {
   name: 'docker.raft',
   about:
@@ -103,13 +99,12 @@ export const listed: Fact<{ readonly count: number }> = {
   },
 }
 
-/** None of these names is on the list of `manager` any more. One question for all of them. */
+/** Checks with a single query that the manager lists none of the given hostnames. */
 export function noneListed(manager: HostName, names: readonly HostName[]): Check {
   const pattern = `^(${names.map(name => name.replaceAll('.', String.raw`\.`)).join('|')})$`
   return { fact: listed.name, host: manager, args: { pattern }, is: { count: 0 } }
 }
 
-/** The swarm anew with `host` as its only manager. */
 export function refoundCommand(address: string): Command {
   return { argv: ['sh', '-c', REFOUND, 'runbook-docker-refound', address] }
 }
@@ -118,12 +113,11 @@ export function leaveOldCommand(): Command {
   return { argv: ['sh', '-c', LEAVE_OLD, 'runbook-docker-leave-old'] }
 }
 
-/** The engine of `host` off. */
 export function halt(host: HostName): Op {
   return { exec: { argv: ['sh', '-c', HALT, 'runbook-docker-halt'] }, on: host, timeoutSeconds: 180 }
 }
 
-/** Whatever the managers still list under this name and do not see at work is struck off. */
+/** Removes the nodes with this hostname that are not ready from the swarm's node list. */
 export function forget(manager: HostName, name: HostName): Op {
   return {
     exec: { argv: ['sh', '-c', FORGET, 'runbook-docker-forget', name] },

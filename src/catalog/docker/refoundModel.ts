@@ -18,7 +18,7 @@ import {
 
 const TAKES_MS = 20_000
 
-/** How the twin answers the scripts of `refound.ts`, and the one of `unlock.ts` that turns autolock on and off; undefined: none of them. The engine of the host is up, but for `halt`. */
+/** Simulates the quorum recovery and autolock scripts. Returns undefined for any other script. */
 export function refoundScript(
   name: string,
   words: readonly string[],
@@ -32,7 +32,6 @@ export function refoundScript(
   return undefined
 }
 
-/** The engine off; also where it was off already. */
 export function haltScript(host: string, estate: Estate): Exit {
   const unit = osOf(estate, host).services['docker']
   engineStops(estate, host)
@@ -55,10 +54,7 @@ function refound(host: string, estate: Estate): Exit | Pending {
   }
 }
 
-/**
- * The managers as they were stay in a group of their own, which the hosts that were among them still believe in: where most of them are
- * up again at once they have a majority there, beside the new one.
- */
+/** Moves the abandoned managers into a separate swarm, where they can regain a quorum of their own. */
 function leaveOldBehind(estate: Estate, host: string, id: string, swarm: TwinSwarm): void {
   const own = nodeOf(estate, host)?.id
   const old = structuredClone(swarm)
@@ -73,14 +69,14 @@ function leaveOldBehind(estate: Estate, host: string, id: string, swarm: TwinSwa
     if (member.swarm === id && nodeId !== undefined && nodeId !== own && old.nodes[nodeId])
       engineState(estate, name).swarm = oldId
   }
-  // They are on the list as nodes that are down, and no members of the group any more.
+  // In the new swarm, the abandoned managers remain listed as workers that are down.
   for (const [nodeId, node] of Object.entries(swarm.nodes))
     if (nodeId !== own && node.role === 'manager') node.role = 'worker'
   const ucp = estate.shared['ucp'] as { swarm?: string; stale?: { etcd: boolean; auth: boolean } } | undefined
   if (ucp?.swarm === id) ucp.stale = { etcd: true, auth: true }
 }
 
-/** The host out of a swarm that only it believes in. What is printed says that it was left alone. */
+/** Simulates leaving a stale swarm. Prints a message only if the host stays because its swarm has a leader. */
 export function leaveOld(host: string, estate: Estate): Exit {
   const found = swarmOf(estate, host)
   const leads = found && nodeOf(estate, host)?.node.role === 'manager' && hasQuorum(estate, found.swarm)

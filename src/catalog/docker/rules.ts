@@ -66,7 +66,7 @@ export const pages: readonly RulePage[] = [
 
 const find = finder(pages)
 
-/** What can be said about hosts and engine from the playbook alone. */
+/** Validates host names, addresses and engine packages without contacting any host. */
 export function rules(topology: Topology): readonly Finding[] {
   return settle(topology, pages, [
     ...addresses(topology),
@@ -80,7 +80,7 @@ function addresses(topology: Topology): readonly Finding[] {
   const first = new Map<string, string>()
   return Object.values(hosts).flatMap(({ name, address, port }) => {
     const path = ['hosts', name, 'address']
-    // Machines behind one address, each with a port of its own, can be anything but members of one cluster.
+    // Outside a swarm, hosts may share an address if their SSH ports differ.
     const place = swarmIn(topology) === undefined ? `${address} ${String(port)}` : address
     const before = first.get(place)
     first.set(place, before ?? name)
@@ -110,12 +110,12 @@ function addresses(topology: Topology): readonly Finding[] {
 }
 
 function names({ hosts, docker }: Topology): readonly Finding[] {
-  /** Names before this one, by their first part. */
+  /** Host names seen so far, grouped by the part before the first dot. */
   const shorts = new Map<string, string[]>()
   const doubles = Object.keys(hosts).flatMap(name => {
     const isFull = name.includes('.')
     const short = name.toLowerCase().split('.')[0] ?? ''
-    // Two full names may share their first part: m1.east and m1.west are two machines.
+    // Fully qualified names may share their first part: m1.east and m1.west are different machines.
     const alike = shorts.get(short) ?? []
     const rivals = alike.filter(
       other => !isFull || !other.includes('.') || other.toLowerCase() === name.toLowerCase(),

@@ -24,7 +24,7 @@ interface Voter {
   readonly isUp: boolean
 }
 
-/** Hosts whose engine is to be upgraded though a group of theirs could not do without them now. Groups of one or two never could. */
+/** Reports an engine upgrade that would cost the swarm or DTR its quorum because a member is already down. */
 export function spareFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const due = outdated(topology, facts)
   if (due.length === 0) return []
@@ -63,7 +63,7 @@ export function spareFindings(topology: Topology, facts: Facts): readonly Findin
   })
 }
 
-/** A group that is there and names no members, and a host of it that is due. */
+/** Finds an outdated host whose swarm or DTR cluster exists but does not report its members. */
 function untoldGroup(
   topology: Topology,
   facts: Facts,

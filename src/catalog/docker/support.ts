@@ -1,9 +1,9 @@
 import { DOCKER_LIFECYCLE, type SupportLine } from '../supportLine.ts'
 
-/** The branches of the engine that MCR is built from, with MCR's own dates. */
+/** Source of the end-of-life dates of Mirantis Container Runtime (MCR). */
 const BRANCHES = 'https://github.com/moby/moby/blob/master/project/BRANCHES-AND-TAGS.md'
 
-/** Lines of the engine that UCP runs on: Docker Engine - Enterprise, later MCR. Oldest first. */
+/** Engine release lines that UCP runs on, oldest first. */
 export const lines: readonly SupportLine[] = [
   { line: '17.06' },
   { line: '18.09', ends: '2020-11-06', source: DOCKER_LIFECYCLE },

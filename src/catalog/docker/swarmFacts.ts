@@ -3,27 +3,27 @@ import type { HostName, Json, Value } from '../../plan/step.ts'
 import { isMissing, isNoManager, member, objectOf, parseJson, shown, textArg, textOf } from '../os/text.ts'
 import { type Node, seenAs } from './nodeState.ts'
 
-/** What a host's engine knows of its swarm. A member that is locked or in error tells neither its id nor its role. */
+/** Swarm state from `docker info`. A locked or failed member reports neither its id nor its role. */
 export type Swarm = {
-  /** LocalNodeState: inactive, pending, active, error or locked. */
+  /** Docker's LocalNodeState: inactive, pending, active, error or locked. */
   readonly state: string
   readonly nodeId: string | null
   readonly nodeAddr: string | null
-  /** A worker is not told it. */
+  /** Null on workers, which do not know the cluster id. */
   readonly clusterId: string | null
   readonly manager: boolean
   readonly worker: boolean
-  /** As a manager it sees a leader. */
+  /** True if the host is a manager and sees a leader. */
   readonly quorum: boolean
-  /** The addresses that it knows managers by. */
+  /** Addresses of the managers that the host knows. */
   readonly managers: readonly string[]
-  /** A manager that sees a leader says that managers lock themselves when their engine restarts. */
+  /** Set if autolock is on. Only managers that see a leader report this setting. */
   readonly autolock?: true
-  /** The engine's words, while it is locked or in error. */
+  /** The engine's error message while the swarm is locked or failed. */
   readonly error?: string | null
 }
 
-/** A host that is in no swarm; also one without an engine. */
+/** Swarm state of a host that is in no swarm or has no engine. */
 const OUTSIDE: Swarm = {
   state: 'inactive',
   nodeId: null,
@@ -43,7 +43,7 @@ export const swarm: Fact<Swarm> = {
   scope: 'cluster',
   picks: {
     nodeAddr: `sed -n 's/.*"NodeAddr":"\\([^"]*\\)".*/\\1/p'`,
-    // Its managers stand behind it, each with an id of its own.
+    // The pattern is anchored because the manager list later in the output also has NodeID fields.
     nodeId: `sed -n 's/^{"NodeID":"\\([^"]*\\)".*/\\1/p'`,
   },
   probe: () => ({ argv: ['docker', 'info', '--format', '{{json .Swarm}}'] }),
@@ -51,7 +51,7 @@ export const swarm: Fact<Swarm> = {
     if (isMissing(exit, 'docker')) return OUTSIDE
     const seen = parseJson(exit.stdout)
     const state = asksInVain(seen) ? 'pending' : member(seen, 'LocalNodeState')
-    // A client without an engine prints the whole shape with nothing in it.
+    // Without a running daemon, the client still prints the JSON structure, with empty values.
     if (exit.code !== 0 || typeof state !== 'string' || state === '') return undefined
     if (state === 'inactive') return OUTSIDE
     const manager = member(seen, 'ControlAvailable') === true
@@ -75,8 +75,8 @@ export const swarm: Fact<Swarm> = {
 }
 
 /**
- * A host without an id that asks managers to let it in and reaches none. It is pending while it asks and in error until it asks again, seen on real
- * engines: one state here, so that a plan does not go stale by it.
+ * True if the host keeps trying to join but reaches no manager. Docker then alternates between "pending" and "error";
+ * both are reported as pending so that a saved plan does not go stale.
  */
 function asksInVain(seen: Json | undefined): boolean {
   if (textOrNull(member(seen, 'NodeID')) !== null || member(seen, 'ControlAvailable') === true) return false
@@ -89,7 +89,7 @@ function isAutolocked(seen: Json | undefined): boolean {
   return member(member(spec, 'EncryptionConfig'), 'AutoLockManagers') === true
 }
 
-/** The engine's words on one line. Of an expired certificate they say what time it is, and each plan would be another one. */
+/** Flattens an error to one line and removes the current time, which would make every plan differ. */
 function withoutClock(said: Json | undefined): string | null {
   const text = textOrNull(said)
   if (text === null) return null
@@ -102,7 +102,7 @@ function withoutClock(said: Json | undefined): string | null {
 
 const LIST_NODES = { argv: ['docker', 'node', 'ls', '--format', '{{json .}}'] } as const
 
-/** All nodes, sorted by hostname. Undefined when the managers have no leader. */
+/** Lists all nodes, sorted by hostname. The result is undefined if the swarm has no leader. */
 export const nodes: Fact<readonly Node[]> = {
   name: 'docker.nodes',
   about:
@@ -112,7 +112,7 @@ export const nodes: Fact<readonly Node[]> = {
   parse: listOf,
 }
 
-/** One node. Where a hostname stands more than once (a node that was replaced), it is the one that is up; `doubles` counts the others. */
+/** If several nodes share the hostname, prefers the node that is up; `doubles` counts the others. */
 export const node: Fact<Omit<Node, 'hostname'> & { readonly doubles: number }> = {
   name: 'docker.node',
   subject: args => `${shown(member(args, 'name'))} in the swarm`,
@@ -173,8 +173,8 @@ export const joinToken: Fact<{ readonly token: string }> = {
 }
 
 /**
- * A swarm config by its `{name}`, asked on a manager: null, or `{name}`. Its content is not read. Configs cannot be changed, so that UCP keeps
- * each version under a name of its own: `com.docker.license-0`, then `-1` [docker/licensing: storage.go; S: docker config create]. Any of them counts.
+ * Swarm configs are immutable, so UCP stores versions as `NAME-0`, `NAME-1`, etc. Any version matches
+ * [docker/licensing: storage.go].
  */
 export const config: Fact<{ readonly name: string }> = {
   name: 'docker.config',
@@ -191,7 +191,7 @@ export const config: Fact<{ readonly name: string }> = {
   },
 }
 
-/** What is still asked of a node. One that is on the list no more does nothing, so a node that went all the way has also done each part of it. */
+/** A removed node counts as demoted and drained, so earlier removal steps still count as done. */
 export const duty: Fact<{ readonly manager: boolean; readonly drained: boolean }> = {
   name: 'docker.duty',
   about:
@@ -209,7 +209,7 @@ export const duty: Fact<{ readonly manager: boolean; readonly drained: boolean }
   },
 }
 
-/** Tasks on a node that run, start or are about to. The product's own agents do not count: they are on every node as long as it is one. */
+/** Counts a node's running and starting tasks, except UCP's agents, which run even on drained nodes. */
 export const tasks: Fact<{ readonly running: number }> = {
   name: 'docker.tasks',
   subject: () => 'tasks to leave the node',
@@ -236,7 +236,7 @@ export const tasks: Fact<{ readonly running: number }> = {
   },
 }
 
-/** Labels of a node by its hostname; 'self' is the host itself. */
+/** Reads a node's labels by hostname. The name 'self' means the queried host. */
 export const nodeLabels: Fact<{ readonly labels: { readonly [name: string]: Json } }> = {
   name: 'docker.nodelabels',
   about: 'Labels of a node, args {name}, read on a manager: null if there is no such node, else {labels}.',
@@ -271,18 +271,17 @@ const MEMBERS = `ids=$(docker node ls --quiet) || exit
 docker node inspect --format '{{.ID}}|{{.Description.Hostname}}|{{.Spec.Role}}|{{.Status.Addr}}|{{with .ManagerStatus}}{{.Addr}}{{end}}|{{.Description.Platform.OS}}' $ids || exit
 echo end`
 
-/** A node of the swarm as its managers know it. */
 export type MemberNode = {
   readonly id: string
-  /** Its id where it never told one. */
+  /** Falls back to the node id if the node never reported a hostname. */
   readonly hostname: HostName
   readonly role: string
-  /** Null: the managers do not know it. */
+  /** Null if the managers do not know the node's address. */
   readonly address: string | null
   readonly os: string
 }
 
-/** All nodes, sorted by hostname. Of a manager that says 0.0.0.0 of itself (moby#35437) the address of its raft port counts. */
+/** Lists nodes with their addresses. If a manager reports 0.0.0.0 (moby#35437), its Raft address is used. */
 export const members: Fact<readonly MemberNode[]> = {
   name: 'docker.members',
   about:
@@ -322,7 +321,6 @@ export const services: Fact<readonly string[]> = {
   },
 }
 
-/** Questions about a swarm. */
 export const facts: readonly Fact[] = [
   services,
   swarm,
@@ -341,22 +339,20 @@ export function askSwarm(host: HostName) {
   return ask(swarm, host)
 }
 
-/** The nodes as a host lists them. */
 export function askNodes(host: HostName) {
   return ask(nodes, host)
 }
 
-/** The labels of a manager's own node. */
 export function askOwnLabels(host: HostName) {
   return ask(nodeLabels, host, { name: 'self' })
 }
 
-/** The join token of a swarm as a late value: asked of `manager` just before use, never stored. */
+/** Returns a reference to the join token, which is read from `manager` at run time and never stored. */
 export function tokenFrom(manager: HostName, role: 'manager' | 'worker'): Value {
   return { fact: ask(joinToken, manager, { role }), pick: 'token' }
 }
 
-/** The id of a host's own node. Its name may be that of a second node, and the engine then refuses it as ambiguous [moby: daemon/cluster/helpers.go]. */
+/** Returns a reference to the host's node id. Hostnames can be ambiguous [moby: daemon/cluster/helpers.go]. */
 export function nodeIdOf(host: HostName): Value {
   return { fact: askSwarm(host), pick: 'nodeId' }
 }

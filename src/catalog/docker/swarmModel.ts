@@ -23,7 +23,7 @@ const NO_LEADER =
   "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too few managers are online. Make sure more than half of the managers are online."
 const JOIN_TAKES_MS = 2_000
 
-/** `docker info`'s Swarm member. */
+/** Simulates the `Swarm` field of `docker info`. */
 export function swarmInfo(estate: Estate, host: string): object {
   const found = swarmOf(estate, host)
   const own = nodeOf(estate, host)
@@ -45,7 +45,7 @@ export function swarmInfo(estate: Estate, host: string): object {
     }
   if (!found) return outside
   const { halted } = peekEngine(estate, host)
-  // The engine runs no node then, and so tells neither its id nor its role [moby: daemon/cluster/noderunner.go].
+  // A locked or failed engine reports neither node id nor role [moby: daemon/cluster/noderunner.go].
   if (halted)
     return {
       ...outside,
@@ -56,7 +56,7 @@ export function swarmInfo(estate: Estate, host: string): object {
     }
   const { swarm, id } = found
   const managers = Object.entries(swarm.nodes).filter(([, node]) => node.role === 'manager')
-  // Struck off while its engine was off, it asks for its old place again and again.
+  // A node that was removed while its engine was off keeps trying to reconnect and stays pending.
   if (!own)
     return {
       ...outside,
@@ -95,7 +95,7 @@ export function swarmInfo(estate: Estate, host: string): object {
   }
 }
 
-/** Commands on the swarm, and the engine's API calls as `['api', path]`. */
+/** Simulates docker's swarm commands. Engine API calls are passed as `['api', path]`. */
 export function swarmCommand(
   words: readonly string[],
   stdin: string | undefined,
@@ -163,7 +163,7 @@ function notManager(host: string, estate: Estate): Exit | undefined {
     : exit(1, '', `Error response from daemon: ${NO_LEADER}\n`)
 }
 
-/** What the script of `docker.members` prints. */
+/** Simulates the output of the `docker.members` script. */
 export function memberLines(host: string, estate: Estate): Exit {
   const refused = notManager(host, estate)
   if (refused) return refused
@@ -218,13 +218,13 @@ function init(words: readonly string[], host: string, estate: Estate): Exit {
       'Error response from daemon: This node is already part of a swarm. Use "docker swarm leave" to leave this swarm and join another one.\n',
     )
   const [, given = ''] = /--advertise-addr[= ](\S+)/.exec(words.join(' ')) ?? []
-  // It may be the name of an interface.
+  // --advertise-addr may be an interface name instead of an address.
   const [address = osOf(estate, host).address] = /^\d+(\.\d+){3}/.exec(given) ?? []
   startSwarm(estate, host, address)
   return exit(0, `Swarm initialized: current node (${nodeOf(estate, host)?.id ?? ''}) is now a manager.\n`)
 }
 
-/** `POST /swarm/init`: answers the id of the node, as JSON. */
+/** Simulates `POST /swarm/init`, which returns the node id as JSON. */
 function initBy(body: string, host: string, estate: Estate): Exit {
   if (swarmOf(estate, host) || peekEngine(estate, host).asks !== undefined)
     return message(
@@ -251,7 +251,7 @@ function comesAs(availability: TwinNode['availability'] | undefined, host: strin
   if (own && availability !== undefined) own.availability = availability
 }
 
-/** Of an interface, the address that the host has. */
+/** Returns the given IP address, or the host's address if an interface name or nothing was given. */
 function addressFrom(given: string | undefined, host: string, estate: Estate): string {
   return given !== undefined && /^\d+(\.\d+){3}$|:/.test(given) ? given : osOf(estate, host).address
 }
@@ -304,7 +304,7 @@ function join(body: string, host: string, estate: Estate): Exit | Pending {
   }
 }
 
-/** In the words of the client and of the engine [docker/cli: cli/command/swarm/unlock.go; moby: daemon/cluster/errors.go]. */
+/** Error texts are from docker/cli (cli/command/swarm/unlock.go) and moby (daemon/cluster/errors.go). */
 export function unlock(key: string, host: string, estate: Estate): Exit {
   const found = swarmOf(estate, host)
   if (!found) return exit(1, '', 'Error: This node is not part of a swarm\n')
@@ -315,7 +315,7 @@ export function unlock(key: string, host: string, estate: Estate): Exit {
   return exit(0)
 }
 
-/** How the twin ends a join that never came through. */
+/** Simulates cancelling a join that never completed. */
 export function giveUpJoin(host: string, estate: Estate): Exit {
   if (peekEngine(estate, host).asks === undefined) return exit(0)
   delete engineState(estate, host).asks
@@ -340,7 +340,7 @@ function leave(words: readonly string[], host: string, estate: Estate): Exit {
       'Error response from daemon: You are attempting to leave the swarm on a node that is participating as a manager. Use `--force` to suppress this message.\n',
     )
   }
-  // Agents put ordinary containers on a node; these stay when it leaves.
+  // Containers started by UCP's agents are ordinary containers and remain after the node leaves.
   for (const [name, container] of Object.entries(containersOn(estate, host)))
     state.containers[name] ??= structuredClone(container)
   state.swarm = null

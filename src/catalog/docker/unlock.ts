@@ -22,8 +22,8 @@ export const unlockKey: Fact<{ readonly key: string }> = {
 }
 
 /**
- * Gives `$key` to the engine where it is locked. Without a majority of the other managers the client would wait for a leader, so it is not waited
- * for; `printf` is the shell's own, so the key is no argument of a process.
+ * Defines a shell function that unlocks the swarm with `$key`. The timeout is needed because the client blocks until a
+ * leader exists. `printf` is a shell builtin, so the key never appears in process arguments.
  */
 export const UNLOCK = `unlock() {
   i=0
@@ -39,7 +39,7 @@ export const UNLOCK = `unlock() {
   done
 }`
 
-/** Words: a command that restarts the engine. Standard input: the key, or an empty line. Ends as the command does. */
+/** Runs the given command, then unlocks the swarm with the key from stdin (an empty line if there is no key). */
 export const UNLOCKED = `IFS= read -r key
 ${UNLOCK}
 "$@" </dev/null
@@ -47,15 +47,15 @@ code=$?
 unlock || exit
 exit "$code"`
 
-/** Words: true or false. Whether managers lock themselves when their engine restarts. The command would print the key. */
+/** Turns autolock on or off ($1 is true or false). The output contains the unlock key and is discarded. */
 export const AUTOLOCK = `exec docker swarm update --autolock="$1" >/dev/null`
 
-/** The key as a late value, on a line of its own: asked of `manager` just before use, never stored. */
+/** Returns a reference to the unlock key, which is read from `manager` at run time and never stored. */
 export function keyFrom(manager: HostName): Value {
   return { join: [{ fact: { fact: unlockKey.name, host: manager }, pick: 'key' }, '\n'] }
 }
 
-/** The same command, after which the manager it runs on is unlocked, whether or not the engine was restarted in it. */
+/** Wraps a command so that the swarm is unlocked afterwards if the command restarted the engine. */
 export function unlocked(command: Command, key: Value): Command {
   return {
     ...command,
@@ -65,8 +65,8 @@ export function unlocked(command: Command, key: Value): Command {
 }
 
 /**
- * The key of the swarm for `host`, on a line of its own. From another manager at work where there is one: this one may have been restarted by an
- * attempt before. Where none can tell it, from the playbook's reference. Undefined: autolock is off, or nobody has the key.
+ * Returns the unlock key for `host`, or undefined if autolock is off or no key is available. Prefers another manager as
+ * the source, since `host` may already be locked. Falls back to the playbook's `unlockKey`.
  */
 export function keyFor(topology: Topology, facts: Facts, host: HostName): Value | undefined {
   const spec = swarmIn(topology)
@@ -80,7 +80,7 @@ export function keyFor(topology: Topology, facts: Facts, host: HostName): Value 
     : undefined
 }
 
-/** Ops that restart the engine of a host, such that they leave its swarm unlocked. As they are where no key is needed or known. */
+/** Returns a function that wraps operations so that the swarm is unlocked after an engine restart. */
 export function leavesUnlocked(
   topology: Topology,
   facts: Facts,

@@ -16,7 +16,7 @@ import { askPing } from '../dtr/questions.ts'
 import { swarmIn } from '../swarm/swarmIn.ts'
 import { databasesAreDown } from '../ucp/cluster.ts'
 
-/** The hosts whose engine is older than the playbook's, in the order of the manual: managers, workers, hosts of the registry last. */
+/** Returns the hosts with an outdated engine in the vendor's upgrade order: managers, workers, DTR hosts. */
 export function outdated(topology: Topology, facts: Facts): readonly HostName[] {
   const { docker, dtr } = topology
   const registry = new Set((dtr?.replicas ?? []).map(({ host }) => host))
@@ -33,12 +33,9 @@ export function outdated(topology: Topology, facts: Facts): readonly HostName[] 
 }
 
 /**
- * One engine: out of the balancer, its node drained, the package, the restart, and back in once all that ran on it is well again. A host in
- * no swarm has nothing to be drained. All who vote beside it are asked right before. Once the node's tasks are gone it is made active again: a
- * drained one is given no place on an overlay network, so an engine that starts there waits 20 s for each container that somebody has put on
- * one, and leaves it down [seen on real hosts].
- * @param needs the host before, so that one goes at a time
- * @param stop an engine on the way; absent: the playbook's own
+ * Upgrades one engine: drains the host, installs the packages, restarts Docker and waits until it is healthy. The node
+ * is reactivated before the restart, because containers on a drained node cannot attach to overlay networks and would
+ * stay down. `stop` selects an intermediate version instead of the playbook's version.
  */
 export function upgradeStep(
   topology: Topology,
@@ -61,7 +58,7 @@ export function upgradeStep(
   const through = others.find(one => swarmSays(facts, one, 'quorum') === true) ?? host
   const isManager = swarmSays(facts, host, 'manager') === true
   const inSwarm = typeof id === 'string'
-  // By its id: a second node may have its name.
+  // Look the node up by id, because two nodes can share a hostname.
   const node = (is: Check['is']): Check => ({
     fact: 'docker.node',
     host: through,
@@ -126,7 +123,7 @@ export function upgradeStep(
       ...takeOut(topology, facts, host, fronts),
       ...out,
       ...packages.source,
-      // Debian's packages restart the engine too.
+      // Installing the Debian packages also restarts the engine.
       ...unlocked(packages.install),
       { exec: { argv: ['systemctl', 'enable', 'docker'] }, timeoutSeconds: 60 },
       ...unlocked([{ exec: { argv: ['systemctl', 'restart', 'docker'] }, timeoutSeconds: 300 }]),
@@ -141,12 +138,12 @@ export function upgradeStep(
   }
 }
 
-/** Whose clients are led around a host whose engine restarts: of all that runs in containers. */
+/** Returns the products that run in containers and must be drained from the load balancer for a restart. */
 function frontsOf({ registry }: Topology): readonly ('ucp' | 'dtr' | 'registry')[] {
   return ['ucp', 'dtr', ...(registry?.image === undefined ? [] : ['registry' as const])]
 }
 
-/** While the engine restarts nothing on its host answers: it is missing in every group it belongs to. */
+/** Describes the outage during an engine restart: the host drops out of the swarm, UCP and DTR quorums. */
 export function duringOf({ dtr, ucp }: Topology, host: HostName, isManager: boolean): readonly Check[] {
   const replica = dtr?.replicas.find(one => one.host === host)
   return [

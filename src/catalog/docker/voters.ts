@@ -7,8 +7,8 @@ import { startScript } from '../dtr/scripts.ts'
 import { databasesRun, isHealthy } from '../ucp/cluster.ts'
 
 /**
- * Those that vote beside a host in any of its groups and were well when the plan was made. They stand in `requires` of a step that takes the
- * host down, and so are asked once more right before it: a group that lost a member since then shall not lose a second one.
+ * Returns checks that the host's quorum peers are still healthy. The checks run just before the host goes down, so that
+ * a cluster that lost a member since planning does not lose a second member.
  */
 export function stillWell(
   topology: Topology,
@@ -27,7 +27,7 @@ export function stillWell(
   ].filter(check => holds(check, facts))
 }
 
-/** What was well on the host itself and must be well again before the next one's turn. */
+/** Returns the host's health checks that passed at planning time and must pass again after the restart. */
 export function wellAgain(topology: Topology, facts: Facts, host: HostName): readonly Check[] {
   const own = topology.dtr?.replicas.find(one => one.host === host)
   const { ucp } = topology
@@ -38,8 +38,8 @@ export function wellAgain(topology: Topology, facts: Facts, host: HostName): rea
 }
 
 /**
- * Starts what an engine that came up left behind of a replica that was well. It gives each container on an overlay network 20 s to be
- * attached and does not try again, seen with DTR's own [moby/moby#32607]. What runs already is left as it is.
+ * Starts the DTR containers that stayed down after an engine restart. Docker gives each container 20 s to attach to its
+ * overlay network and does not retry [moby/moby#32607].
  */
 export function startLeftBehind(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
   const own = topology.dtr?.replicas.find(one => one.host === host)
@@ -47,7 +47,7 @@ export function startLeftBehind(topology: Topology, facts: Facts, host: HostName
   return [{ exec: { argv: ['sh', '-c', startScript, 'runbook-dtr-start', own.id] }, timeoutSeconds: 300 }]
 }
 
-/** A replica answers for itself, and is a member that is well in the words of another one. */
+/** Checks that a DTR replica responds and that a second replica, if available, reports it as healthy. */
 function replicaIsWell(topology: Topology, facts: Facts, replica: ReplicaSpec): readonly Check[] {
   const wanted = wantedOf(topology)
   if (!wanted) return []

@@ -3,8 +3,8 @@ import { depart } from './plays/depart.ts'
 import { swarmIn } from './swarmIn.ts'
 
 /**
- * The way out of the cluster, as a product of its own because of its place: a node may go only after registry and balancer let go of it,
- * and these come after the cluster manager.
+ * Removes nodes from the swarm. This is a separate product so that it runs after the registry and the load balancer
+ * have stopped using the nodes.
  */
 export const departure: Product = {
   name: 'departure',
@@ -18,7 +18,7 @@ export const departure: Product = {
   rules: () => [],
   findings: () => [],
   pages: [],
-  // Its kinds stand with those of the two products that have nodes.
+  // The step kinds for node removal are documented in ucp/kinds.ts and swarm/kinds.ts.
   kinds: [],
   model: () => undefined,
 }

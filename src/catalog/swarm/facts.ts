@@ -3,17 +3,17 @@ import type { HostName, Json } from '../../plan/step.ts'
 import { swarm } from '../docker/swarmFacts.ts'
 import { member, parseJson, textOf } from '../os/text.ts'
 
-/** What a swarm has that was started without them, also where an older engine does not say so [docker/docs: docker swarm init]. */
+/** Defaults of `docker swarm init`. Also assumed for older engines, which do not report these settings. */
 export const defaults = { pools: ['10.0.0.0/8'], subnetSize: 24, dataPathPort: 4789 } as const
 
-/** Asks with the words of `docker.swarm`, so it costs nothing beside it. */
+/** Uses the same command as `docker.swarm`, so this fact costs no extra round trip. */
 export const settings: Fact<{
-  /** Ranges that overlay networks are made from. */
+  /** Address ranges from which overlay networks are allocated. */
   readonly pools: readonly string[]
-  /** Length of the mask of each of these networks. */
+  /** Prefix length of each overlay network. */
   readonly subnetSize: number
   readonly dataPathPort: number
-  /** Managers lock themselves when their engine restarts. */
+  /** True if managers need the unlock key after an engine restart. */
   readonly autolock: boolean
 }> = {
   name: 'swarm.settings',

@@ -13,7 +13,6 @@ import { formerNames, namesakes, otherAddresses } from './identity.ts'
 import { newcomers } from './newcomers.ts'
 import { drained, haltedNodes, lastBridge } from './nodeFindings.ts'
 
-/** Pages of what only a swarm without UCP has. */
 export const pages: readonly RulePage[] = [
   {
     code: 'RB0813',
@@ -26,7 +25,7 @@ export const pages: readonly RulePage[] = [
   },
 ]
 
-/** What is asked before a plan is made, beyond what its own checks ask. */
+/** Returns the facts to collect before planning, in addition to those that the steps' checks need. */
 export function asks(topology: Topology): readonly FactRef[] {
   const { swarm } = topology
   if (!swarm) return []
@@ -36,7 +35,7 @@ export function asks(topology: Topology): readonly FactRef[] {
   ]
 }
 
-/** Findings over what was seen: whose swarm it is, who is in it, and what nobody can change any more. */
+/** Compares the swarm found on the hosts with the playbook: membership, node identity and fixed settings. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   const { swarm } = topology
   if (!swarm) return []
@@ -47,7 +46,7 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
     [...sharedPages, ...pages],
     [
       ...haltedNodes(topology, facts),
-      // Without a manager of ours nobody tells whose swarm it is.
+      // Foreign swarms can only be detected when one of the playbook's managers is already a manager.
       ...(stranded.length > 0 ? stranded : foreignSwarms(topology, swarm, through, facts)),
       ...formerNames(swarm, facts),
       ...namesakes(topology, swarm, through, facts),

@@ -10,8 +10,8 @@ import { askNodes } from '../docker/swarmFacts.ts'
 import type { Node } from '../docker/nodeState.ts'
 
 /**
- * Hosts that belong to another swarm than the playbook's, and a swarm with nodes that the playbook does not know. `through` is the
- * manager that stands for the playbook's own swarm. What could not be told is no finding: the steps ask again before they act.
+ * Reports hosts that belong to another swarm, and swarm nodes that the playbook does not name. The swarm of the manager
+ * `through` is taken as the playbook's swarm.
  */
 export function foreignSwarms(
   topology: Topology,
@@ -23,7 +23,7 @@ export function foreignSwarms(
   const ours = [...spec.managers, ...spec.workers]
   const home = swarmSays(facts, through, 'clusterId')
   const nodes = answerTo(askNodes(through), facts) ?? undefined
-  // Ours may be the one that waits for its managers: until they are back nobody can tell who is in another.
+  // While the playbook's managers are locked or failed, its swarm cannot be told apart from a foreign swarm.
   const isWaiting =
     swarmSays(facts, through, 'state') === 'inactive' && spec.managers.some(host => haltedAs(facts, host))
   if (isWaiting) return []
@@ -46,11 +46,11 @@ function isForeign(
   facts: Facts,
 ): boolean {
   if (host === through) return swarmSays(facts, host, 'worker') === true
-  // It does not say whose it is; the managers at work know whether they have a node of that name.
+  // A locked or failed host does not report its swarm, so look for its hostname in the node list.
   if (haltedAs(facts, host)) return nodes !== undefined && !nodes.some(node => node.hostname === host)
-  // No swarm of ours yet: whatever this host is in, it is not ours.
+  // The playbook's swarm does not exist yet, so any swarm on this host is foreign.
   if (swarmSays(facts, through, 'state') === 'inactive') return true
-  // The group that was given up has the id of the one that went on.
+  // Managers abandoned by `--force-new-cluster` keep the same cluster id, so the id cannot identify them.
   const isLeftBehind =
     swarmSays(facts, host, 'quorum') === true && !leading([through, host], facts).includes(host)
   if (isLeftBehind) return true
@@ -64,7 +64,7 @@ function foreign(host: HostName, through: HostName, topology: Topology, facts: F
   const managers = swarmSays(facts, host, 'managers') ?? []
   const ours = (swarmIn(topology)?.managers ?? []).map(one => `${topology.hosts[one]?.address ?? one}:2377`)
   const isFormer = managers.some(one => ours.includes(one))
-  // Managers were built anew or cleared: what still knows them may be all that is left of the cluster.
+  // If the manager was rebuilt or wiped, this host may hold the last copy of the cluster's data.
   const isAlone = swarmSays(facts, through, 'state') === 'inactive'
   const halted = haltedAs(facts, host)
   if (isFormer && !isAlone && !halted)
@@ -86,7 +86,7 @@ function foreign(host: HostName, through: HostName, topology: Topology, facts: F
       help: `find out whose it is, and leave it as it is until then; if nobody needs it any more: docker swarm leave --force on ${host}`,
     }
   const where = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
-  // Nodes may know each other by other addresses than the playbook does, so whose swarm that is only a person can tell.
+  // Nodes may use other addresses than the playbook, so only the operator can identify this swarm.
   if (isAlone)
     return {
       code: 'RB0840',
@@ -121,7 +121,7 @@ function strangers(
     .filter(({ name }) => !ours.includes(name) && !isKept(spec, name))
   const section = sectionOf(topology)
   const installed = section === 'swarm' || versionOn(through, facts) !== undefined
-  // UCP is installed on all nodes of a swarm: before that, strangers are somebody else's.
+  // Installing UCP affects every node of the swarm, so unknown nodes are an error before the installation.
   const severity = installed ? 'warning' : 'error'
   const common = { code: 'RB0846', severity, path: [section], host: through } as const
   const namesOf = (named: boolean): string =>

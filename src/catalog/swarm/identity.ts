@@ -9,7 +9,7 @@ import { isAddress, plainAddress } from '../ucp/address.ts'
 import { nodesSeen } from '../ucp/leavers.ts'
 import { type ClusterSpec, sectionOf } from './swarmIn.ts'
 
-/** Hosts that the managers list under another name: they would be joined again under the new one, and taken out under the old one. */
+/** Reports hosts that the swarm lists under another name. A plan would join such a host a second time. */
 export function formerNames(spec: ClusterSpec, facts: Facts): readonly Finding[] {
   const nodes = nodesSeen(spec, facts)
   return [...spec.managers, ...spec.workers].flatMap((host): readonly Finding[] => {
@@ -17,7 +17,7 @@ export function formerNames(spec: ClusterSpec, facts: Facts): readonly Finding[]
     const node = nodes.find(one => one.id === id)
     if (node === undefined || node.hostname === host) return []
     const former = node.hostname
-    // It goes by that name itself, and the playbook is to call it so too (RB0803).
+    // If the machine itself still has the old hostname, finding RB0803 reports the mismatch instead.
     if (answerTo(askMachine(host), facts)?.hostname === former) return []
     return [
       {
@@ -33,8 +33,8 @@ export function formerNames(spec: ClusterSpec, facts: Facts): readonly Finding[]
 }
 
 /**
- * Hosts in no swarm of whose name the managers see a living node: that is another machine. So it looks where one host of a copied playbook
- * still has the address of the cluster it was copied from: all others would join that one.
+ * Reports hosts outside the swarm whose name belongs to a live node. This happens when a copied playbook still has one
+ * address of the original cluster; the other hosts would then join that cluster.
  */
 export function namesakes(
   topology: Topology,
@@ -59,13 +59,10 @@ export function namesakes(
     }))
 }
 
-/**
- * Managers that joined under another address than the playbook's: it is theirs for as long as they are managers.
- * A host may have both, and then all is well.
- */
+/** Reports managers that advertise another address than the playbook's. A manager cannot change its address. */
 export function otherAddresses(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
   const { hosts, swarm } = topology
-  // Nodes are to reach each other by an interface, whatever address it has.
+  // With `advertiseAddr` set, nodes advertise an interface whose address may differ from the playbook's.
   if (swarm?.advertiseAddr !== undefined) return []
   const nodes = nodesSeen(spec, facts)
   return spec.managers.flatMap((host): readonly Finding[] => {

@@ -15,7 +15,7 @@ export const swarm: Product = {
   facts: [settings],
   asks,
   plays: { converge },
-  // The group of managers stands with the engines, which have it with UCP too.
+  // The docker product defines the manager quorum, because UCP clusters need it too.
   quorums: () => [],
   healthy: ({ swarm: spec }) => {
     if (!spec) return []
@@ -35,6 +35,6 @@ export const swarm: Product = {
   findings,
   pages: [...rulePages, ...pages],
   kinds,
-  // The engines' model answers for their swarm.
+  // The docker product's simulation already covers swarm commands.
   model: () => undefined,
 }

@@ -2,7 +2,6 @@ import type { KindPage } from '../../plan/kind.ts'
 
 const ADMIN_GUIDE = 'https://docs.docker.com/engine/swarm/admin_guide/'
 
-/** Pages of the kinds of steps of a swarm without UCP, the way out included. */
 export const kinds: readonly KindPage[] = [
   {
     kind: 'swarm.init',

@@ -8,8 +8,8 @@ import { leavers, nodesSeen } from '../ucp/leavers.ts'
 import { type ClusterSpec, sectionOf } from './swarmIn.ts'
 
 /**
- * Managers that are to join while another is down, and the swarm could not spare the newcomer: it counts as a member before it is up, and where it
- * never comes up the majority is gone for good. So the dead one goes first.
+ * Reports a manager join that would endanger quorum because another manager is down. A joining manager counts as a
+ * voter before it is up, so a failed join would lose the quorum permanently.
  */
 export function newcomers(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
   const struck = leavers(topology, facts).flatMap(({ alive, id }) => (alive ? [] : [id]))
@@ -17,7 +17,7 @@ export function newcomers(topology: Topology, spec: ClusterSpec, facts: Facts): 
   const names = voters.map(node => node.hostname)
   const joining = spec.managers.find(host => !names.includes(host) && haltedAs(facts, host) === undefined)
   if (joining === undefined) return []
-  // One whose host answers comes back in its own step, and those that the playbook names later wait for it. A locked one has no step.
+  // A reachable, unlocked manager listed before the joining host is restored by an earlier step.
   const comesBack = (name: HostName): boolean =>
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
     answerTo(askEngine(topology, name), facts) !== undefined &&

@@ -7,8 +7,8 @@ import { nodesSeen } from '../ucp/leavers.ts'
 import { type ClusterSpec, sectionOf, swarmIn } from './swarmIn.ts'
 
 /**
- * Nodes of the playbook whose swarm is locked, in error or pending. No step brings them back, and none may take them for gone: what they hold can be all
- * that is left. One that the managers at work do not list is somebody else's (RB0840).
+ * Reports nodes whose swarm is locked, failed or pending. Such nodes may hold the last copy of the cluster's data, so
+ * no step treats them as lost. Nodes that the managers do not list are left to finding RB0840.
  */
 export function haltedNodes(topology: Topology, facts: Facts): readonly Finding[] {
   const spec = swarmIn(topology)
@@ -47,7 +47,7 @@ export function haltedNodes(topology: Topology, facts: Facts): readonly Finding[
   })
 }
 
-/** All managers of a standing cluster are to go, and none of the playbook's is in it: there would be nobody to work through. */
+/** Reports a playbook that would remove or demote all current managers before any new manager has joined. */
 export function lastBridge(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
   if (spec.managers.some(host => swarmSays(facts, host, 'manager') === true || haltedAs(facts, host)))
     return []
@@ -76,7 +76,7 @@ export function lastBridge(topology: Topology, spec: ClusterSpec, facts: Facts):
   ]
 }
 
-/** Wanted nodes that take no tasks: on purpose, or left so by an upgrade that was broken off. */
+/** Warns about drained nodes, which an interrupted upgrade can leave behind. */
 export function drained(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
   const ours = new Set([...spec.managers, ...spec.workers])
   return nodesSeen(spec, facts).flatMap((node): readonly Finding[] => {

@@ -11,11 +11,9 @@ const founding = ['ucp.install', 'swarm.init']
 const settings = ['ucp.scheduling', 'ucp.config', 'ucp.license', 'swarm.node', 'swarm.autolock']
 
 /**
- * The step, and where it brings a host in that may be in already, or sets what may be set on a manager that is off: on which hosts something has to be done before that can be told
- * (`mayFollow`). Such a host was seen to be a member, or its engine is off and only that engine knows; it is a member again by itself
- * once engines run and the managers have their majority. So is one that was well and is not for a moment when its turn comes. One that is in no swarm, that the managers do not list (whatever it believes itself), or whose part of
- * UCP is gone or of another version has to be brought in.
- * @param through the manager that is asked for the list of nodes
+ * Marks a join, install or settings step as possibly unnecessary (`mayFollow`). A host that is already a member, or
+ * whose engine is stopped, may meet the step's goal once the engines run and quorum is back. Hosts outside the swarm,
+ * or with a missing or different UCP version, always need the step.
  */
 export function returning(
   step: Step,
@@ -35,7 +33,7 @@ export function returning(
     ? isOff
     : listed !== null &&
       (state === 'active' ||
-        // Without a leader whoever starts is pending until there is one.
+        // A restarted node stays pending until the swarm has a leader.
         (state === 'pending' && swarmSays(facts, host, 'nodeId')) ||
         (state === undefined && isOff))
   if (!hasItsPart || !mayBelong) return step

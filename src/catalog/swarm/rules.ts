@@ -6,7 +6,7 @@ import { managerCount, managerSites, sizingPages } from './sizing.ts'
 
 export const pages: readonly RulePage[] = [...sizingPages, ...networkPages]
 
-/** What can be said about a swarm of plain engines from the playbook alone. */
+/** Validates the `swarm` section of the playbook without contacting any host. */
 export function rules(topology: Topology): readonly Finding[] {
   const { swarm } = topology
   if (!swarm) return []

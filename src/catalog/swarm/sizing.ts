@@ -47,7 +47,7 @@ export const sizingPages: readonly RulePage[] = [
 
 const find = finder(sizingPages)
 
-/** How many managers there should be. @param path where the playbook names them */
+/** Reports an even number of managers, a single manager, or more than seven. */
 export function managerCount(path: Finding['path'], count: number): readonly Finding[] {
   const findings: Finding[] = []
   const tolerated = Math.ceil(count / 2) - 1
@@ -81,7 +81,7 @@ export function managerCount(path: Finding['path'], count: number): readonly Fin
   return findings
 }
 
-/** Managers that one site would take along. */
+/** Warns if losing one site would cost the managers their quorum. */
 export function managerSites(
   topology: Topology,
   path: Finding['path'],

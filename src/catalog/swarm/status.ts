@@ -7,7 +7,6 @@ import { askNodes } from '../docker/swarmFacts.ts'
 import type { StatusRow } from '../product.ts'
 import { founder } from '../ucp/cluster.ts'
 
-/** One row a manager and a worker. */
 export function status({ swarm }: Topology, facts: Facts): readonly StatusRow[] {
   if (!swarm) return []
   const through = founder(swarm, facts)
@@ -19,7 +18,7 @@ export function status({ swarm }: Topology, facts: Facts): readonly StatusRow[] 
   ]
 }
 
-/** A manager that nobody lists since there is no leader is still one. */
+/** Marks a manager that sees no leader as degraded. */
 function withoutLeader(row: StatusRow, facts: Facts): StatusRow {
   const { host = '' } = row
   const isAlone = swarmSays(facts, host, 'manager') === true && swarmSays(facts, host, 'quorum') === false
@@ -34,7 +33,7 @@ export const haltedText = {
   pending: 'on its way back into the swarm',
 } as const
 
-/** What a manager says of the swarm; undefined where that manager takes no part in it, and so only says that it has none. */
+/** Returns a host's answer, or undefined if its swarm is locked, failed or pending and the answer is unreliable. */
 export function heardOf<Answer extends Json>(
   question: Question<Answer>,
   facts: Facts,
@@ -42,7 +41,7 @@ export function heardOf<Answer extends Json>(
   return haltedAs(facts, question.host) ? undefined : answerTo(question, facts)
 }
 
-/** A node as the manager `through` sees it. One that is well is 'ready'. @param wanted how available it is meant to be */
+/** Returns the status row of a node as listed by the manager `through`. */
 export function nodeRow(
   item: string,
   host: HostName,

@@ -1,11 +1,11 @@
 import { parseIpv4 } from '../cidr.ts'
 
-/** True for an IP address as against a name: IPv4 in four numbers, or anything with the colons of IPv6. */
+/** True for an IPv4 or IPv6 address, false for a host name. */
 export function isAddress(text: string): boolean {
   return parseIpv4(text) !== undefined || /^[0-9a-f:.%]*:[0-9a-f:.%]*$/i.test(text)
 }
 
-/** The one way to write an address: those of IPv6 have many. */
+/** Converts an IPv6 address to its canonical form. Other input is returned unchanged. */
 export function plainAddress(address: string): string {
   const url = `http://[${address}]`
   return URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : address

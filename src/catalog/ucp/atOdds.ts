@@ -9,7 +9,7 @@ import { formerNames, namesakes, otherAddresses } from '../swarm/identity.ts'
 import { askConfig, askPing } from './facts.ts'
 import { isAnother, leavers, nodesSeen } from './leavers.ts'
 
-/** What runs otherwise than the playbook says, and no step changes: a plan would bring in anew what is there, or take along what is not named. */
+/** Reports differences between the running cluster and the playbook that no step can fix. */
 export function atOdds(
   topology: Topology,
   ucp: UcpSpec,
@@ -27,12 +27,11 @@ export function atOdds(
   ]
 }
 
-/** What a host carries of a registry, for a playbook that names none. */
 export function askRegistry(host: HostName) {
   return askContainers(host, 'dtr-')
 }
 
-/** UCP runs, and on no manager anything listens at the playbook's port: it is that of the install, and UCP would be installed once more. */
+/** Reports a UCP that listens on another port than the playbook's. A plan would try to install UCP again. */
 function otherPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const running = ucp.managers.filter(host =>
     holds({ ...askContainers(host, 'ucp-'), is: { 'ucp-controller': { up: true } } }, facts),
@@ -51,17 +50,16 @@ function otherPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   ]
 }
 
-/** A section of UCP's configuration that is asked where no step asks for one: the range of the pods comes with any of them. */
+/** Queries UCP's configuration for the pod range, unless another configuration query already returns it. */
 export function askPods({ ucp, dtr }: Topology): readonly FactRef[] {
   const [first] = ucp?.managers ?? []
   return ucp && first !== undefined && !dtr && !ucp.config ? [askConfig(ucp, first, POD_SECTION)] : []
 }
 
 const POD_SECTION = 'cluster_config'
-/** What a playbook means that names no range. */
 export const DEFAULT_PODS = '192.168.0.0/16'
 
-/** The pods have another range than the playbook's: a flag of the installer, which nothing changes afterwards. */
+/** Reports a pod range that differs from the playbook's. The range cannot be changed after installation. */
 function otherPods(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const sections = ['scheduling_configuration', POD_SECTION, ...Object.keys(ucp.config ?? {})]
   const now = ucp.managers
@@ -71,7 +69,7 @@ function otherPods(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   return [
     {
       code: 'RB0829',
-      // Nobody need have written the default.
+      // Only warn for the default range, since the playbook may not specify a range at all.
       severity: ucp.podCidr === DEFAULT_PODS ? 'warning' : 'error',
       message: `UCP's pods have the range ${now}, the playbook says ${ucp.podCidr}`,
       path: ['ucp', 'podCidr'],
@@ -80,18 +78,18 @@ function otherPods(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   ]
 }
 
-/** The overlay that replicas find each other by, which managers list for the whole swarm; only a person removes it. */
+/** Queries DTR's overlay network `dtr-ol`, which shows that DTR was installed somewhere in the swarm. */
 export function askRegistryNetwork(host: HostName) {
   return ask(networks, host, { prefix: 'dtr-ol' })
 }
 
-/** Also where no manager could tell. */
+/** True if DTR's overlay network exists, or if no manager could be queried. */
 export function mayHaveRegistry({ managers }: UcpSpec, facts: Facts): boolean {
   const told = managers.map(host => answerTo(askRegistryNetwork(host), facts))
   return told.every(one => one === undefined) || told.some(one => one?.names.includes('dtr-ol'))
 }
 
-/** Nodes that are to go and carry a registry of which the playbook says nothing: it would end with them, unseen by any rule of its own. */
+/** Reports nodes to be removed that run DTR although the playbook has no `dtr` section. */
 function forgottenRegistry(topology: Topology, ucp: UcpSpec, facts: Facts): readonly Finding[] {
   if (topology.dtr) return []
   const going = leavers(topology, facts)
@@ -99,7 +97,7 @@ function forgottenRegistry(topology: Topology, ucp: UcpSpec, facts: Facts): read
     const parts = host === undefined ? undefined : answerTo(askRegistry(host), facts)
     return host !== undefined && Object.keys(parts ?? {}).length > 0 ? [host] : []
   })
-  // What is on a dead node serves nobody: a recovery lets it go.
+  // Dead nodes are ignored: a DTR replica on a dead node is already out of service.
   const unasked = going.flatMap(({ host, alive, name }) => (host === undefined && alive ? [name] : []))
   if (carrying.length === 0 && unasked.length > 0 && mayHaveRegistry(ucp, facts))
     return [
@@ -123,7 +121,7 @@ function forgottenRegistry(topology: Topology, ucp: UcpSpec, facts: Facts): read
   ]
 }
 
-/** Nodes that are managers and wanted as workers, or the other way round: a node that is in the swarm cannot join it as something else. */
+/** Reports nodes whose swarm role (manager or worker) differs from the playbook. */
 function otherRoles(ucp: UcpSpec, through: HostName, facts: Facts): readonly Finding[] {
   return nodesSeen(ucp, facts).flatMap((node): readonly Finding[] => {
     const host = node.hostname

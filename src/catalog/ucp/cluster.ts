@@ -10,9 +10,8 @@ import { askConfig, askLicense, askPing, versionOn } from './facts.ts'
 import { licenseEndMs } from './licenseEnd.ts'
 
 /**
- * The manager to work through: where the swarm is started or UCP installed, whose tokens are used to join, who is asked for the list of nodes. The first in
- * the playbook that is a healthy manager with a quorum as far as facts tell; failing that one with a quorum that carries UCP, then one
- * with a quorum, else the first of all. Facts steer only the means here.
+ * Picks the manager that runs cluster commands. Order of preference: a manager with quorum and healthy UCP, with quorum
+ * and any UCP, with quorum, the first manager in the playbook.
  */
 export function founder(spec: ClusterSpec, facts: Facts): HostName {
   const [first = ''] = spec.managers
@@ -23,7 +22,7 @@ export function founder(spec: ClusterSpec, facts: Facts): HostName {
   return healthy ?? carrying[0] ?? standing[0] ?? first
 }
 
-/** The manager on which the playbook's certificate lies, where UCP was installed with it; undefined when none was seen to have it. */
+/** Returns the first manager that already has the playbook's certificate files. */
 export function certificateHolder({ certificates, managers }: UcpSpec, facts: Facts): HostName | undefined {
   if (!certificates) return undefined
   const { ca, cert } = certificates
@@ -31,32 +30,32 @@ export function certificateHolder({ certificates, managers }: UcpSpec, facts: Fa
   return managers.find(host => holds({ fact: 'ucp.certificates', host, is }, facts))
 }
 
-/** UCP's controller on a manager says of itself that all is well. */
+/** Checks that the manager's UCP controller answers /_ping with 200. */
 export function isHealthy(ucp: UcpSpec, host: HostName): Check {
   return { ...askPing(ucp, host), is: { status: 200, healthy: true } }
 }
 
-/** A node as a manager sees it. `name` is the host's name in the playbook, which is its hostname (RB0803). */
+/** Checks a node's fields as listed by `manager`. The node's hostname equals its name in the playbook. */
 export function nodeIs(manager: HostName, name: HostName, is: Check['is']): Check {
   return { fact: 'docker.node', host: manager, args: { name }, is }
 }
 
-/** The two databases of UCP run on a manager. */
+/** Checks that UCP's etcd and auth store containers are running on the host. */
 export function databasesRun(host: HostName): Check {
   return { ...askContainers(host, 'ucp-'), is: { 'ucp-auth-store': { up: true }, 'ucp-kv': { up: true } } }
 }
 
-/** What a step takes away for a while that stops a manager or its engine. */
+/** Describes the outage of UCP's databases while a manager or its engine is stopped. */
 export function databasesAreDown(host: HostName): Check {
   return { ...askContainers(host, 'ucp-'), is: { 'ucp-kv': { up: false }, 'ucp-auth-store': { up: false } } }
 }
 
-/** UCP's part runs on a node, in the playbook's version. */
+/** Checks that the node runs UCP in the playbook's version. */
 export function ucpRuns(ucp: UcpSpec, host: HostName): Check {
   return { fact: 'ucp.node', host, is: { version: ucp.version } }
 }
 
-/** A host is a manager of the swarm, by its own word and by that of `through`. */
+/** Checks that both the host itself and the manager `through` report the host as a manager. */
 export function isManager(host: HostName, through: HostName): readonly Check[] {
   return [
     { fact: 'docker.swarm', host, is: { state: 'active', manager: true, quorum: true } },
@@ -64,7 +63,7 @@ export function isManager(host: HostName, through: HostName): readonly Check[] {
   ]
 }
 
-/** A host is a worker of the swarm, by its own word and by that of `through`. */
+/** Checks that both the host itself and the manager `through` report the host as a worker. */
 export function isWorker(host: HostName, through: HostName): readonly Check[] {
   return [
     { fact: 'docker.swarm', host, is: { state: 'active', worker: true } },
@@ -72,29 +71,26 @@ export function isWorker(host: HostName, through: HostName): readonly Check[] {
   ]
 }
 
-/** Everything that must hold of a manager. */
 export function managerChecks(ucp: UcpSpec, host: HostName, through: HostName): readonly Check[] {
   return [...isManager(host, through), ucpRuns(ucp, host), databasesRun(host), isHealthy(ucp, host)]
 }
 
-/** Everything that must hold of a worker. */
 export function workerChecks(ucp: UcpSpec, host: HostName, through: HostName): readonly Check[] {
   return [...isWorker(host, through), ucpRuns(ucp, host)]
 }
 
-/** A licence is in the swarm's configs, where UCP keeps it. Whether it is valid is not said by this. */
+/** Checks that a licence is stored in the swarm's configs. Does not check that the licence is valid. */
 export function isLicensed(through: HostName): Check {
   return { ...askStoredLicense(through), is: { name: LICENSE } }
 }
 
-/** Whether a licence is there, without its content. */
 export function askStoredLicense(host: HostName) {
   return ask(config, host, { name: LICENSE })
 }
 
 const LICENSE = 'com.docker.license'
 
-/** Administrators may run containers on managers and DTR nodes: DTR's bootstrapper needs it. */
+/** Checks that administrators may run containers on managers and DTR nodes, which DTR's installer needs. */
 export function schedulingIsOn(ucp: UcpSpec, through: HostName): Check {
   return {
     ...askConfig(ucp, through, 'scheduling_configuration'),
@@ -102,7 +98,7 @@ export function schedulingIsOn(ucp: UcpSpec, through: HostName): Check {
   }
 }
 
-/** When the playbook's licence ends, where that is later than what UCP has by the manager's word: then it is a renewed one. */
+/** Returns the expiry of the playbook's licence if that is later than the expiry of the installed licence. */
 export function renewedUntil({ license }: UcpSpec, facts: Facts, host: HostName): string | undefined {
   const endMs = licenseEndMs(license?.signed ?? '')
   const has = answerTo(askLicense(host), facts)

@@ -7,7 +7,7 @@ import { container } from '../docker/facts.ts'
 import { nodeIdOf } from '../docker/swarmFacts.ts'
 import { CERTIFICATE_PUT, CONFIG_GET, CONFIG_SET, LICENSE_PUT, RELEASE } from './scripts.ts'
 
-/** Every vendor command used here: where it is documented and for which versions. A test holds the builders against it. */
+/** Vendor commands used for UCP, with sources and versions. A test compares the command builders with this list. */
 export const COMMANDS = [
   {
     name: 'install',
@@ -72,19 +72,18 @@ export const COMMANDS = [
   },
 ] as const
 
-/** Name of the bootstrapper's container: fixed by the product, so it is also its lock. */
+/** Container name that UCP requires for its installer. The fixed name prevents concurrent runs. */
 const BOOTSTRAPPER = 'ucp'
 
 export function askBootstrapper(host: HostName) {
   return ask(container, host, { name: BOOTSTRAPPER })
 }
 
-/** Where the licence lies on the first manager while UCP is installed. */
+/** Path of the licence file on the first manager during installation. */
 export const LICENSE_PATH = '/etc/runbook/docker_subscription.lic'
-/** Volume that holds the controllers' own certificate. */
 export const CERTIFICATE_VOLUME = 'ucp-controller-server-certs'
 
-/** `ucp install` on the first manager. Name and password of the administrator go by environment. */
+/** Builds `ucp install`. The administrator's credentials are passed as environment variables. */
 export function installCommand(topology: Topology, ucp: UcpSpec, host: HostName): Command {
   const license = ucp.license ? ['--volume', `${LICENSE_PATH}:/config/docker_subscription.lic`] : []
   return {
@@ -108,10 +107,7 @@ export function installCommand(topology: Topology, ucp: UcpSpec, host: HostName)
   }
 }
 
-/**
- * `ucp upgrade` with the new image on a manager: all nodes, or with waves the managers only, which labels the workers to be held back. From
- * 3.3 on it wants a recent backup of its own, or to be told that there is another. Name and password go by environment; that `upgrade` still reads them is unconfirmed.
- */
+/** Builds `ucp upgrade`. Credentials go in environment variables; that UCP 3.x reads them is unconfirmed. */
 export function upgradeCommand(ucp: UcpSpec, host: HostName, mayPull = false): Command {
   return {
     argv: [
@@ -131,17 +127,17 @@ export function upgradeCommand(ucp: UcpSpec, host: HostName, mayPull = false): C
   }
 }
 
-/** Its images come first, in steps of their own: one that is missing is told at once. The playbook's flags may say otherwise. */
+/** Returns `--pull never`, since earlier steps pull the images, unless the playbook sets `--pull` itself. */
 function pullsNothing(ucp: UcpSpec): readonly string[] {
   return flagsFor(ucp, ['--pull']).length > 0 ? [] : ['--pull', 'never']
 }
 
-/** How many workers follow the managers together. Undefined: the bootstrapper takes them along, and before 3.2 it knows no other way. */
+/** Returns the batch size for worker upgrades; undefined if UCP upgrades the workers itself (always before 3.2). */
 export function workersAtOnce({ upgrade, version }: UcpSpec): number | undefined {
   return atLeast(version, '3.2.0') ? upgrade?.workersAtOnce : undefined
 }
 
-/** Those of the playbook's further flags for `install` that another command takes too, and would fail or pull without. */
+/** Returns the entries of `extraFlags` that have one of the given flag names. */
 export function flagsFor(
   { extraFlags }: Pick<UcpSpec, 'extraFlags'>,
   names: readonly string[],
@@ -149,15 +145,12 @@ export function flagsFor(
   return extraFlags.filter(flag => names.includes(flag.split('=')[0] ?? ''))
 }
 
-/** `uninstall-ucp` of the version that runs, once for all nodes, the swarm's configs of UCP with it. */
+/** Builds `uninstall-ucp`, which removes UCP from all nodes and deletes its swarm configs. */
 export function uninstallCommand(image: string, host: HostName): Command {
   return { argv: [...onSocket([]), image, 'uninstall-ucp', '--id', swarmId(host), '--purge-config'] }
 }
 
-/**
- * The bootstrapper with the engine's socket and its fixed name, which is its lock; image and command follow. Where the engine enforces
- * SELinux the socket is refused to a container with a label; elsewhere the option says nothing.
- */
+/** Returns the `docker run` arguments for UCP's installer. SELinux labels are disabled to allow socket access. */
 export function onSocket(more: readonly string[]): readonly string[] {
   const socket = '/var/run/docker.sock:/var/run/docker.sock'
   return [
@@ -166,27 +159,27 @@ export function onSocket(more: readonly string[]): readonly string[] {
   ]
 }
 
-/** Lets a worker that an upgrade holds back come after: asked on a manager. Nothing to do for one that is not held. */
+/** Builds the command that lets a held-back worker upgrade. Runs on a manager. */
 export function releaseCommand(worker: HostName): Command {
   return { argv: ['sh', '-c', RELEASE, 'runbook-ucp-release', nodeIdOf(worker)] }
 }
 
-/** UCP's instance id is the swarm's id. */
+/** Returns a reference to the swarm's cluster id, which is also UCP's instance id. */
 export function swarmId(host: HostName): Value {
   return { fact: { fact: 'docker.swarm', host }, pick: 'clusterId' }
 }
 
-/** A run of the bootstrapper. First runs pull images, so it may take an hour. */
+/** Runs UCP's installer. The timeout is one hour because a first run may pull images. */
 export function bootstrap(command: Command): Op {
   return { exec: command, timeoutSeconds: 3600, failsOn: FATAL_LINE }
 }
 
-/** Login of the administrator as one line of JSON, for a script's standard input. */
+/** Formats credentials as one line of JSON for a script's stdin. */
 export function loginBody(who: { readonly username: string; readonly password: Value }): Value {
   return { join: [`{"username":${JSON.stringify(who.username)},"password":`, { json: who.password }, '}'] }
 }
 
-/** Prints one section of UCP's configuration, as `section.key = value` lines are in TOML. Nothing else of it leaves the host. */
+/** Builds the command that prints one section of UCP's TOML configuration. */
 export function configGet(
   port: number,
   section: string,
@@ -198,7 +191,7 @@ export function configGet(
   }
 }
 
-/** Sets one key of UCP's configuration and leaves the rest of the document as it is. `value` is TOML (`true`, `"text"`). */
+/** Builds the command that sets one key of UCP's configuration. `value` is a TOML literal. */
 export function configSet(
   port: number,
   key: { readonly section: string; readonly key: string; readonly value: string },
@@ -210,7 +203,6 @@ export function configSet(
   }
 }
 
-/** Gives a licence to a UCP that runs. */
 export function licensePut(
   ucp: UcpSpec,
   license: { readonly file: string; readonly sha256: string },
@@ -222,7 +214,7 @@ export function licensePut(
   }
 }
 
-/** Puts one PEM file into the certificate volume, readable by root only. */
+/** Builds the command that writes a PEM file to the certificate volume, readable only by root. */
 export function certificatePut(name: 'ca.pem' | 'cert.pem' | 'key.pem', content: Value): Command {
   return { argv: ['sh', '-c', CERTIFICATE_PUT, 'runbook-ucp-certificate-put', name], stdin: content }
 }

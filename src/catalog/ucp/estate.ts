@@ -10,56 +10,56 @@ import {
 } from '../docker/estate.ts'
 import { isCutOff } from './modelReleases.ts'
 
-/** What the twin keeps of UCP, at `estate.shared.ucp`. Absent: not installed. */
+/** State of the simulated UCP, stored in `estate.shared.ucp` once UCP is installed. */
 export interface TwinUcp {
-  /** Key of its swarm in `estate.shared.swarms`. */
+  /** Id of UCP's swarm, a key of `estate.shared.swarms`. */
   swarm: string
   version: string
-  /** 'docker/ucp': what stands before the tag of the bootstrapper. */
+  /** Installer image without its tag, e.g. 'docker/ucp'. */
   repository: string
   controllerPort: number
   adminUsername: string
-  /** sha256 of the password: the estate is printed by tests. */
+  /** Only the hash is stored, because tests print the simulated state. */
   adminPasswordSha256: string
   sans: string[]
   podCidr: string
-  /** Text of `GET /api/ucp/config-toml`. */
+  /** Response body of `GET /api/ucp/config-toml`. */
   toml: string
-  /** PEM text of `GET /ca`. */
+  /** Response body of `GET /ca`, in PEM format. */
   ca: string
-  /** When its own bootstrapper last made a backup; absent: never. */
+  /** Simulated time of UCP's last backup, if any. */
   backedUpMs?: number
-  /** When its web certificate ends, as openssl prints it; absent: in 2031. */
+  /** Expiry of the web certificate in openssl's format. Defaults to 2031. */
   certificateEnds?: string
-  /** The certificate files it was installed with, by name; absent: it has made its own. */
+  /** Certificate files supplied at installation, by name. Undefined if UCP generated its own certificate. */
   external?: { [name: string]: string }
-  /** sha256 of the certificate file that a manager's controller has read, where it was restarted for one. */
+  /** SHA-256 of the certificate that each manager's controller loaded at its last restart. */
   served?: { [host: string]: string }
-  /** PEM text of the authority that came with it. */
+  /** CA certificate (PEM) that each manager's controller loaded at its last restart. */
   servedCa?: { [host: string]: string }
-  /** Its databases still count managers of a swarm that was founded anew without them. */
+  /** Marks the databases that still list managers abandoned by `--force-new-cluster`. */
   stale?: { etcd: boolean; auth: boolean }
 }
 
-/** What stands before the tag of an image, and the tag. A mirror may have a port. */
+/** Splits an image name into repository and tag at the last colon, since the registry may have a port. */
 export function imageParts(image: string): readonly [repository: string, version: string] {
   const at = image.lastIndexOf(':')
   return [image.slice(0, at), image.slice(at + 1)]
 }
 
-/** UCP as the twin has it; undefined when it is not installed. Effects may change it in place. */
+/** Returns the mutable state of the simulated UCP, or undefined if UCP is not installed. */
 export function twinUcp(estate: Estate): TwinUcp | undefined {
   return estate.shared['ucp'] as unknown as TwinUcp | undefined
 }
 
-/** Whether a host is one of UCP's controllers, and how it answers: undefined when nothing listens there. */
+/** Returns the state of the host's UCP controller, or undefined if no controller is running there. */
 export function controllerOn(
   estate: Estate,
   host: string,
 ): { readonly ucp: TwinUcp; readonly healthy: boolean } | undefined {
   const ucp = twinUcp(estate)
   const swarm = swarmOf(estate, host)
-  // Old managers that are up again together have their databases' majority, too.
+  // Abandoned managers that restart together also regain the quorum of their UCP databases.
   const isOld = swarm?.id === `${ucp?.swarm ?? ''}-as-it-was`
   if (!ucp || !swarm || !(isOld || swarm.id === ucp.swarm) || !engineIsUp(estate, host)) return undefined
   const controller = containersOn(estate, host)['ucp-controller']
@@ -71,7 +71,7 @@ export function controllerOn(
   return { ucp, healthy: answers && hasQuorum(estate, swarm.swarm) && (isOld || ucp.stale === undefined) }
 }
 
-/** What `GET /ca` of a manager says: the authority of the certificate that its controller has read. */
+/** Returns the CA certificate that the manager serves at `GET /ca`. */
 export function authorityOn(ucp: TwinUcp, host: string): string {
   return ucp.servedCa?.[host] ?? ucp.external?.['ca.pem'] ?? ucp.ca
 }
@@ -85,24 +85,24 @@ function newestLicense({ configs }: TwinSwarm): number {
   return Math.max(-1, ...numbers)
 }
 
-/** The licence that a swarm keeps: of several configs the newest [docker/licensing: storage.go]. */
+/** Returns the newest licence stored in the swarm's configs [docker/licensing: storage.go]. */
 export function licenseIn(swarm: TwinSwarm | undefined): string | undefined {
   return swarm?.configs[`${LICENSE}${newestLicense(swarm)}`]
 }
 
-/** Configs cannot be changed: a licence is one more. */
+/** Stores the licence under the next version number, because swarm configs are immutable. */
 export function keepLicense(swarm: TwinSwarm, text: string): void {
   swarm.configs[`${LICENSE}${newestLicense(swarm) + 1}`] = text
 }
 
-/** One boolean, number or text of a section of UCP's configuration; undefined when it is not set. */
+/** Returns the raw value of a key in a TOML section, or undefined if the key is not set. */
 export function settingOf(toml: string, section: string, key: string): string | undefined {
   return sectionOf(toml, section)
     .map(line => /^\s*([^=\s]+)\s*=\s*(.*?)\s*$/.exec(line))
     .find(found => found?.[1] === key)?.[2]
 }
 
-/** The lines of a section, without its heading. */
+/** Returns the lines of a TOML section, without its heading. */
 export function sectionOf(toml: string, section: string): readonly string[] {
   const lines: string[] = []
   let on = false
@@ -113,7 +113,7 @@ export function sectionOf(toml: string, section: string): readonly string[] {
   return lines
 }
 
-/** The document with one key set and everything else as it was. */
+/** Returns the TOML document with one key added or replaced. */
 export function withSetting(toml: string, section: string, key: string, value: string): string {
   const lines = toml.replace(/\n$/, '').split('\n')
   const head = lines.findIndex(line => line.trim() === `[${section}]`)

@@ -18,7 +18,7 @@ import { licenseEndMs } from './licenseEnd.ts'
 import { ownCertificate } from './ownCertificate.ts'
 import { CERTIFICATES, DEPLOYING, FRONT, LICENSE, REMAINS, WEB_CERTIFICATE } from './scripts.ts'
 
-/** UCP on a node, by container `ucp-proxy`, which every node of UCP runs. Says nothing of health. */
+/** Detects UCP by the `ucp-proxy` container, which runs on every UCP node. Does not check health. */
 export const node: Fact<{ readonly version: string; readonly image: string }> = {
   name: 'ucp.node',
   subject: (_, host) => `UCP on ${host}`,
@@ -33,7 +33,6 @@ export const node: Fact<{ readonly version: string; readonly image: string }> = 
   },
 }
 
-/** Asks with the same words as `ucp.node`. */
 export const reached: Fact<{ readonly reached: boolean }> = {
   name: 'ucp.reached',
   subject: (_, host) => `the new version of UCP on ${host}`,
@@ -46,7 +45,7 @@ export const reached: Fact<{ readonly reached: boolean }> = {
   },
 }
 
-/** Health of one manager. 200 is healthy; 500 means a component of this manager is not; 503 was seen too. */
+/** Health of one manager: HTTP 200 is healthy; 500 or 503 means that a component is failing. */
 export const ping: Fact<{ readonly status: number; readonly healthy: boolean }> = {
   name: 'ucp.ping',
   subject: (_, host) => `UCP on ${host}`,
@@ -77,12 +76,12 @@ export const ping: Fact<{ readonly status: number; readonly healthy: boolean }> 
 
 type Config = {
   readonly login: 'ok' | 'refused'
-  /** Booleans, numbers and texts; none of a section that is not there. */
+  /** Values of the requested section; empty if the section does not exist. */
   readonly settings?: { readonly [key: string]: Json }
   readonly podCidr?: string
 }
 
-/** One section of UCP's configuration. Each question is a login, and UCP keeps few sessions a user: ask seldom. */
+/** Each query logs in, and UCP limits the sessions per user, so query this fact sparingly. */
 export const config: Fact<Config> = {
   name: 'ucp.config',
   subject: (_, host) => `UCP's settings on ${host}`,
@@ -107,13 +106,13 @@ export const config: Fact<Config> = {
           ? Number(value)
           : tomlText(value)
     }
-    // Empty says nothing. The installer keeps 10.1.2.3/16 as it was given, which no playbook may say.
+    // Normalise the range: UCP keeps a value such as 10.1.2.3/16 as typed, but playbooks must use 10.1.0.0/16.
     const pods = parseCidr(/^# pod_cidr="([^"]*)"$/m.exec(exit.stdout)?.[1] ?? '')
     return { login: 'ok', settings, ...(pods && { podCidr: showCidr(pods) }) }
   },
 }
 
-/** A text of TOML. One in double quotes has the escapes of JSON, one in single quotes has none. */
+/** Parses a TOML string. Double-quoted strings use JSON escapes; single-quoted strings have no escapes. */
 function tomlText(value: string): string {
   const plain = value.startsWith('"') ? parseJson(value) : undefined
   return typeof plain === 'string' ? plain : value.replace(/^(["'])(.*)\1$/, '$2')
@@ -133,7 +132,7 @@ export const ca: Fact<{ readonly pem: string }> = {
   parse: authorityOf,
 }
 
-/** The files in volume ucp-controller-server-certs; digests of the public ones. */
+/** Reads the certificate files in the volume ucp-controller-server-certs. */
 export const certificates: Fact<{
   readonly ca: string | null
   readonly cert: string | null
@@ -156,7 +155,7 @@ export const certificates: Fact<{
   },
 }
 
-/** The web certificate that a manager serves. Without openssl on the host nobody can tell. */
+/** Reads the web certificate that a manager serves. Requires openssl on the host. */
 export const webCertificate: Fact<{ readonly expires: string; readonly missing: readonly string[] }> = {
   name: 'ucp.webcertificate',
   about:
@@ -173,7 +172,7 @@ export const webCertificate: Fact<{ readonly expires: string; readonly missing: 
   },
 }
 
-/** Reads the output of `WEB_CERTIFICATE`: null when none is served, else its end as an ISO time and its names. */
+/** Parses a served certificate's expiry and names. Returns null if none is served, undefined on failure. */
 export function readWebCertificate(
   exit: Exit,
 ): { readonly expires: string; readonly names: readonly string[] } | null | undefined {
@@ -187,7 +186,7 @@ export function readWebCertificate(
   return { expires: new Date(endMs).toISOString(), names }
 }
 
-/** The port is null while the controller does not run. Inside its container it listens on 8443 (inferred from `docker ps` of 3.x). */
+/** Reads the host port mapped to the controller's port 8443. The port is null while the controller is stopped. */
 export const front: Fact<{ readonly port: number | null }> = {
   name: 'ucp.front',
   about: "Where UCP's controller listens on a manager: null without one, else {port}.",
@@ -206,7 +205,6 @@ export const front: Fact<{ readonly port: number | null }> = {
   },
 }
 
-/** Asks with the same words as `ucp.webcertificate`. */
 export const webNames: Fact<{ readonly names: readonly string[] }> = {
   name: 'ucp.webnames',
   about:
@@ -219,10 +217,7 @@ export const webNames: Fact<{ readonly names: readonly string[] }> = {
   },
 }
 
-/**
- * When the licence ends that the swarm keeps, asked on a manager: null without one, else `{expires}` as an ISO time. Undefined where its
- * form is none of the two that are known [docker/licensing: model/license.go; Mirantis engine: claim `exp`]. Its signature is not checked.
- */
+/** Reads the expiry of the stored licence without verifying its signature. Undefined for unknown formats. */
 export const license: Fact<{ readonly expires: string }> = {
   name: 'ucp.license',
   about: 'The licence stored in the swarm, read on a manager: null without one, else {expires}, an ISO time.',
@@ -238,7 +233,7 @@ export const license: Fact<{ readonly expires: string }> = {
   },
 }
 
-/** The agents of an installation go on when the bootstrapper's own container has ended. */
+/** Detects a running installation. UCP's agents keep deploying after the installer container has exited. */
 export const deploying: Fact<{ readonly atWork: boolean }> = {
   name: 'ucp.deploying',
   subject: (_, host) => `an installation of UCP on ${host}`,
@@ -273,7 +268,6 @@ export const remains: Fact<{ readonly containers: number; readonly volumes: numb
   },
 }
 
-/** All questions this folder can put. */
 export const facts: readonly Fact[] = [
   node,
   reached,
@@ -290,12 +284,11 @@ export const facts: readonly Fact[] = [
   deploying,
 ]
 
-/** UCP on a node. */
 export function askNode(host: HostName) {
   return ask(node, host)
 }
 
-/** The version of UCP that a node carries; undefined: none, or nobody could tell. */
+/** Returns the UCP version on a host; undefined if UCP is missing or the host could not be queried. */
 export function versionOn(host: HostName, facts: Facts): string | undefined {
   return answerTo(askNode(host), facts)?.version
 }
@@ -308,19 +301,19 @@ export function askPing({ controllerPort }: UcpSpec, host: HostName) {
   return ask(ping, host, { port: controllerPort })
 }
 
-/** One section of UCP's configuration, asked as the playbook's administrator. */
+/** Queries one section of UCP's configuration with the playbook's administrator credentials. */
 export function askConfig(ucp: UcpSpec, host: HostName, section: string) {
   const { adminPassword, adminUsername, controllerPort } = ucp
   const password = { ...adminPassword }
   return ask(config, host, { port: controllerPort, username: adminUsername, password, section })
 }
 
-/** UCP's web CA as a late value, for `--ucp-ca`: asked of `manager` just before use. */
+/** Returns a reference to UCP's CA certificate for `--ucp-ca`, which is read from `manager` at run time. */
 export function caFrom(ucp: UcpSpec, manager: HostName): Value {
   return { fact: ask(ca, manager, { port: ucp.controllerPort }), pick: 'pem' }
 }
 
-/** The web certificate of a manager, compared with the names of the playbook. */
+/** Queries a manager's web certificate and the names from `ucp.sans` that the certificate lacks. */
 export function askWebCertificate({ controllerPort, sans }: UcpSpec, host: HostName) {
   return ask(webCertificate, host, { port: controllerPort, wanted: [...sans] })
 }

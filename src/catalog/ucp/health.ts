@@ -10,7 +10,7 @@ import { founder } from './cluster.ts'
 import { askLicense, askNode, askPing } from './facts.ts'
 import { quorums } from './quorums.ts'
 
-/** UCP as a whole: its two databases and the health of each manager by its own word. */
+/** Assesses UCP's health from the quorum of its two databases and each manager's /_ping. */
 export function health(topology: Topology, facts: Facts): ProductHealth {
   const { ucp } = topology
   if (!ucp) throw new Error('the playbook wants no UCP')
@@ -25,7 +25,7 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
       ? { ...common, state: 'absent', verdict: ['not installed'] }
       : { ...common, state: 'unknown', verdict: ['could not tell'] }
   }
-  // Who could not be asked may be up: only what somebody saw counts as lost.
+  // A manager that could not be queried may be up, so only observed failures count towards quorum loss.
   const lost = quorums(topology, facts).filter(quorum => isLost(tally(quorum, facts)))
   const still = ucp.managers.flatMap(host => stillOn(host, facts))
   const names = lost.map(quorum => quorum.name).join(' and ')
@@ -36,7 +36,7 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
       verdict: ['lost majority'],
       recipe: `${names} without a majority: ${[...back, ...still].join('; ')}`,
     }
-  // Without a leader of the swarm there is more to bring back than containers.
+  // Restarting the stopped containers is enough only if the swarm itself still has a leader.
   if (lost.length > 0 && still.length > 0 && leading(ucp.managers, facts).length > 0)
     return {
       ...common,
@@ -71,10 +71,10 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
     : { ...common, state: 'healthy', verdict: ['healthy'] }
 }
 
-/** Containers named SERVICE.SLOT.TASK belong to swarm, which replaces ended ones and keeps them as history. */
+/** Matches swarm task containers (SERVICE.SLOT.TASK). Swarm replaces stopped tasks by itself. */
 const SWARM_TASK = /^[^.]+\.[^.]+\.[^.]+$/
 
-/** How to start what stands still of UCP on a manager. One container always ends, and is well so. */
+/** Returns the command that starts a manager's stopped UCP containers. `ucp-reconcile` exits by design. */
 function stillOn(host: HostName, facts: Facts): readonly string[] {
   const seen = answerTo(askContainers(host, 'ucp-'), facts)
   const names = Object.entries(seen ?? {})
@@ -83,7 +83,7 @@ function stillOn(host: HostName, facts: Facts): readonly string[] {
   return names.length === 0 ? [] : [`on ${host}: docker start ${names.sort().join(' ')}`]
 }
 
-/** When the licence ends, which the swarm's managers know. */
+/** Returns the extra fact that the status report needs: the licence expiry. */
 export function reports({ ucp }: Topology, facts: Facts): readonly FactRef[] {
   return ucp?.license ? [askLicense(founder(ucp, facts))] : []
 }

@@ -15,7 +15,7 @@ import { quorums } from './quorums.ts'
 import { etcd } from './repair.ts'
 import { status } from './status.ts'
 
-/** Universal Control Plane, later Mirantis Kubernetes Engine 3.x: a swarm with UCP's controllers on its managers. */
+/** Universal Control Plane (UCP), later renamed Mirantis Kubernetes Engine (MKE) 3.x. */
 export const ucp: Product = {
   name: 'ucp',
   wanted: topology => topology.ucp !== undefined,
@@ -34,7 +34,6 @@ export const ucp: Product = {
   model,
 }
 
-/** What must hold when all is well. */
 function healthy(topology: Topology, seen: Facts): readonly Check[] {
   const spec = topology.ucp
   if (!spec) return []

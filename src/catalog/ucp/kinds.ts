@@ -1,6 +1,5 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-/** Pages of UCP's kinds of steps, the way out included. */
 export const kinds: readonly KindPage[] = [
   {
     kind: 'ucp.certificates',

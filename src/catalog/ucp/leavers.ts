@@ -8,24 +8,23 @@ import { usedHosts } from '../usedHosts.ts'
 import { founder } from './cluster.ts'
 import { askNodes, members } from '../docker/swarmFacts.ts'
 
-/** A node of the swarm that is to go. */
+/** A swarm node that the plan removes. */
 export interface Leaver {
   readonly id: string
-  /** Its hostname. */
+  /** The node's hostname. */
   readonly name: string
   readonly manager: boolean
-  /** Managers do not call it down: it can be drained, and it leaves in order. */
+  /** True unless the managers list the node as down. */
   readonly alive: boolean
-  /** Its host, when the playbook knows it and it says itself that it is this node: then it can leave by itself. */
+  /** Set if a playbook host confirms that it is this node. The host can then run `docker swarm leave`. */
   readonly host?: HostName
-  /** `rebuilt`: the host of that name is another node by now, or none; what is left is a shadow. `unwanted`: it left the playbook. */
+  /** 'rebuilt': a stale entry of a reinstalled host. 'unwanted': the node was removed from the playbook. */
   readonly why: 'rebuilt' | 'unwanted'
 }
 
 /**
- * The nodes that are to go, managers first, then by name: those that `absent.nodes` names, with `--prune` all that the playbook could name
- * and does not, and always the shadow of a host that was built anew under its old name (two nodes of one name, one of which can never come back).
- * A wanted node that is only down is none of them: it may come back.
+ * Returns the nodes to remove, managers first: nodes in `absent.nodes`, unlisted nodes with `--prune`, and stale
+ * entries of rebuilt hosts. A playbook node that is merely down is kept.
  */
 export function leavers(topology: Topology, facts: Facts): readonly Leaver[] {
   const spec = swarmIn(topology)
@@ -53,7 +52,7 @@ export function leavers(topology: Topology, facts: Facts): readonly Leaver[] {
   return found.sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
 }
 
-/** Hosts of the playbook that are no nodes of it any more and are to leave: they say themselves which node they are. */
+/** Returns the playbook hosts that must leave the swarm because of `absent.nodes` or `--prune`. */
 export function hostsToLeave(topology: Topology, spec: ClusterSpec): readonly HostName[] {
   const ours = new Set([...spec.managers, ...spec.workers])
   return usedHosts(topology).filter(
@@ -63,35 +62,28 @@ export function hostsToLeave(topology: Topology, spec: ClusterSpec): readonly Ho
   )
 }
 
-/** The playbook says of a node that it stays. */
 export function isKept({ keepNodes }: ClusterSpec, name: string): boolean {
   return keepNodes?.includes(name) === true
 }
 
-/** Whether a node could be a host of a playbook: one with Windows cannot, and where nobody told what runs there nobody knows. */
+/** True if the node is known to run Linux. Playbooks cannot manage other nodes. */
 export function couldBeNamed(spec: ClusterSpec, facts: Facts, id: string): boolean {
   const list = answerTo(ask(members, founder(spec, facts)), facts)
   return list?.find(one => one.id === id)?.os.toLowerCase() === 'linux'
 }
 
-/**
- * The host says for certain that it is not this node: it is in no swarm, or is another node. One that is locked, in error or only coming up
- * does not tell which node it is, and may be this one.
- */
+/** True if the host reports another node id or no swarm. A locked or failed host may still be this node. */
 export function isAnother(facts: Facts, host: HostName, id: string): boolean {
   const own = swarmSays(facts, host, 'nodeId')
   return typeof own === 'string' ? own !== id : swarmSays(facts, host, 'state') === 'inactive'
 }
 
-/** The nodes as the manager sees them that the cluster is worked through; none when it could not tell. */
+/** Returns the swarm's node list, or an empty list if the manager could not be queried. */
 export function nodesSeen(spec: ClusterSpec, facts: Facts): readonly Node[] {
   return answerTo(askNodes(founder(spec, facts)), facts) ?? []
 }
 
-/**
- * Managers of the swarm that are none of the playbook's: on their way out, only not named any more, or named as workers. They vote until
- * they are demoted: members of every group of managers, counted by what the others see of them.
- */
+/** Returns the managers that the playbook does not list as managers. They count towards quorum until demoted. */
 export function otherVoters(topology: Topology, facts: Facts): readonly Voter[] {
   const spec = swarmIn(topology)
   if (!spec) return []

@@ -1,9 +1,8 @@
 import { isObject, member, parseJson } from '../os/text.ts'
 
 /**
- * When a licence ends, in milliseconds since 1970, from its signed part; undefined when it is of no known form.
- * - Docker's: base64 of a JSON signature whose payload names `expiration` [docker/licensing: lib and model/license.go]
- * - Mirantis': a token whose claims name `exp` in seconds
+ * Returns a licence's expiry in epoch milliseconds, or undefined for an unknown format. Docker licences are base64 JSON
+ * with `expiration` in the payload [docker/licensing: model/license.go]; Mirantis licences are JWTs.
  */
 export function licenseEndMs(signed: string): number | undefined {
   const [, claims, signature] = signed.trim().split('.')
@@ -17,7 +16,7 @@ export function licenseEndMs(signed: string): number | undefined {
   return Number.isNaN(endMs) ? undefined : endMs
 }
 
-/** JSON in base64 or its form for URLs; undefined when it is neither. */
+/** Decodes a JSON object from base64 or base64url. Returns undefined for invalid input. */
 function decoded(text: string): ReturnType<typeof parseJson> {
   const value = parseJson(Buffer.from(text, 'base64').toString('utf8'))
   return isObject(value) ? value : undefined

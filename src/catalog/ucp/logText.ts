@@ -1,4 +1,4 @@
-/** What the bootstrapper's log is made of. Texts are those of captured output of UCP 2.1 to 2.2; see test/fixtures/ucp. */
+/** Values shown in the simulated install log. The texts come from real UCP 2.x logs in test/fixtures/ucp. */
 export interface InstallTold {
   readonly version: string
   readonly address: string
@@ -10,7 +10,7 @@ export interface InstallTold {
   readonly instance: string
 }
 
-/** The lines of an install that ends well, as level and message. */
+/** Returns the log lines of a successful install as [level, message] pairs. */
 export function installLines(told: InstallTold): readonly (readonly ['info', string])[] {
   const { address, instance, licensed, newSwarm, nodes, port, username, version } = told
   return [
@@ -39,19 +39,18 @@ export function installLines(told: InstallTold): readonly (readonly ['info', str
   ]
 }
 
-/** The log of an install without a terminal. */
 export function installLog(told: InstallTold): string {
   return installLines(told)
     .map(([level, message]) => `${logLine(level, message)}\n`)
     .join('')
 }
 
-/** One line in logrus' key-value form, which is printed without a terminal. */
+/** Formats a log line in logrus key-value format, which UCP uses without a terminal. */
 export function logLine(level: 'info' | 'warning' | 'error' | 'fatal', message: string): string {
   return `time="2024-01-01T00:00:00Z" level=${level} msg=${JSON.stringify(message)}`
 }
 
-/** The same line as a terminal gets it: `INFO[0004] text`. */
+/** Formats a log line as UCP prints it on a terminal: `INFO[0004] text`. */
 export function terminalLine(
   level: 'info' | 'warning' | 'error' | 'fatal',
   seconds: number,
@@ -61,7 +60,7 @@ export function terminalLine(
   return `${short}[${String(seconds).padStart(4, '0')}] ${message}`
 }
 
-/** What the engine says when a container of that name is there already. */
+/** Returns Docker's error message for an existing container named "ucp". */
 export function conflictText(): string {
   return `docker: Error response from daemon: Conflict. The container name "/ucp" is already in use by container "${'0'.repeat(64)}". You have to remove (or rename) that container to be able to reuse that name.\nSee 'docker run --help'.\n`
 }

@@ -7,27 +7,24 @@ import { freeDataMb } from '../os/preflight.ts'
 import { askReplica } from '../dtr/questions.ts'
 import { versionOn } from './facts.ts'
 
-/** Machines sold as 8 GB show a little less: the kernel keeps some. */
+/** Fraction of nominal memory that a host must report, since the kernel reserves some memory. */
 const SHOWN_PART = 0.9
 
-/** What the manual asks of a role. `leastMb` of disk is where the product itself refuses or cannot start its kubelet. */
+/** Vendor requirements per role. Below `leastMb` of free disk, UCP refuses to install or its kubelet fails. */
 const NEEDS = {
   manager: { cpus: 2, memoryGb: 8, diskMb: 10_240, leastMb: 6_144 },
   worker: { cpus: 1, memoryGb: 4, diskMb: 500, leastMb: 500 },
 } as const
 
-/** What earlier manuals of 2.6 and 2.7 ask for; later ones ask for 16. */
+/** Minimum memory for DTR in early 2.6 and 2.7 manuals. Later manuals require 16 GB. */
 const REGISTRY_GB = 8
 
-/** Free megabytes below which the kubelet of a manager begins to evict, and a worker has no room for an image. */
+/** Free disk space (MB) below which a manager's kubelet evicts pods and a worker cannot pull images. */
 const RUNNING = { manager: 4_096, worker: 500 } as const
-/** With less free nothing that writes goes on: no database, no log, no step of ours. */
+/** Free disk space below which a disk counts as full, because databases and logs can no longer write. */
 const FULL_MB = 200
 
-/**
- * Hosts below the minimum of their role, where it is still to be installed, and those that run it and have no room left. With `--force-minimums`
- * the operator has said that a small host is meant: a warning is left.
- */
+/** Reports new hosts below UCP's minimum requirements and existing nodes that are low on disk space. */
 export function minimums({ dtr }: Topology, ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const forced = ucp.extraFlags.includes('--force-minimums')
   const of = (role: keyof typeof NEEDS) => (host: HostName) =>
@@ -38,7 +35,7 @@ export function minimums({ dtr }: Topology, ucp: UcpSpec, facts: Facts): readonl
   return [...ucp.managers.flatMap(of('manager')), ...ucp.workers.flatMap(of('worker')), ...registry]
 }
 
-/** Nothing checks it at the installation, and the database takes half of what is there. */
+/** Warns about a DTR host with too little memory. DTR's installer does not check memory. */
 function tightRegistry(host: HostName, facts: Facts): readonly Finding[] {
   const memoryMb = answerTo(askMachine(host), facts)?.memoryMb
   if (memoryMb === undefined || memoryMb >= REGISTRY_GB * 1024 * SHOWN_PART) return []

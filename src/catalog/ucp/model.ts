@@ -28,7 +28,7 @@ import {
   withSetting,
 } from './estate.ts'
 
-/** How the twin's UCP answers: its bootstrapper, its HTTP API on the manager itself, and our named scripts. */
+/** Simulates UCP's installer, its HTTP API and the `runbook-ucp-*` scripts. */
 export const model: Model = (line, host, estate) => {
   const [program, ...words] = line.argv
   const imageAt = words.findIndex(word => /(^|\/)ucp:\d/.test(word))

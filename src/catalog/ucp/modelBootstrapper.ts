@@ -18,15 +18,15 @@ import { imageParts, keepLicense, settingOf, twinUcp, type TwinUcp } from './est
 import { conflictText, installLog, logLine } from './logText.ts'
 import { unfitUpgrade } from './modelReleases.ts'
 
-/** An install with images to hand takes about a minute. */
+/** An install takes about a minute when the images are already pulled. */
 const INSTALL_TAKES_MS = 60_000
 
-/** Label of a worker that an upgrade holds back. */
+/** Node label that holds a worker back during an upgrade. */
 export const HOLD = 'com.docker.ucp.upgrade-hold'
 
 type Line = Parameters<Model>[0]
 
-/** `docker run … ucp:VERSION install|upgrade` on a manager. `commandAt` is the place of that word in the words after `docker`. */
+/** Simulates `ucp install` and `ucp upgrade`. `commandAt` is the subcommand's index in docker's arguments. */
 export function bootstrapper(
   line: Line,
   commandAt: number,
@@ -59,7 +59,7 @@ export function bootstrapper(
     return fatal('this node is a worker of a swarm: UCP is installed on a manager')
   if (lacksImages(flags, image, host, estate)) return fatal(`images of ${image} are missing on this node`)
   state.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
-  // A test may say that it ends long before what it deploys is there: `estate.shared.ucpTrouble = 'leaves'`.
+  // Tests set `ucpTrouble` to make the installer exit before UCP is fully deployed.
   if (estate.shared['ucpTrouble'] === 'leaves')
     return { tookMs: 5_000, goesOn: true, finish: now => leave(now, host, image, flags, line) }
   return {
@@ -69,7 +69,7 @@ export function bootstrapper(
   }
 }
 
-/** It was told to pull nothing, and nobody has brought its images here. */
+/** True if `--pull never` was given and the images are not on the host. */
 function lacksImages(
   flags: ReadonlyMap<string, readonly string[]>,
   image: string,
@@ -94,7 +94,7 @@ function flagsOf(words: readonly string[]): ReadonlyMap<string, readonly string[
   return flags
 }
 
-/** The agents go on alone: they come up in their own time. */
+/** Simulates an installer that fails early while UCP's agents continue the deployment. */
 function leave(
   estate: Estate,
   host: string,
@@ -152,7 +152,7 @@ function finishInstall(
     ? estate.hosts[host]?.files[LICENSE_PATH]?.content
     : undefined
   if (license !== undefined) keepLicense(swarm, license)
-  // Who is there when UCP is installed gets it during the install, not minutes after.
+  // Backdate existing nodes so that their UCP containers are up when the install ends.
   for (const node of Object.values(swarm.nodes))
     node.joinedMs = Math.min(node.joinedMs, estate.clockMs - INSTALL_TAKES_MS)
   for (const agent of swarm.agents) agent.sinceMs = estate.clockMs - INSTALL_TAKES_MS
@@ -170,7 +170,7 @@ function finishInstall(
   return exit(0, '', log)
 }
 
-/** Containers of the agents, and when they come up after a node has joined: a new manager's controller takes minutes. */
+/** Returns UCP's containers per role, with the delays after a join until each starts and becomes healthy. */
 export function agents(repository: string, version: string, sinceMs: number): readonly TwinAgent[] {
   const container = (
     role: 'manager' | 'worker',
@@ -205,12 +205,11 @@ function imageOf(container: string): string {
   return container === 'ucp-proxy' ? 'ucp-agent' : container
 }
 
-/** Hex digest, as the twin keeps passwords and files. */
 export function sha256(text: string): string {
   return createHash('sha256').update(text).digest('hex')
 }
 
-/** An upgrade of a small cluster; each node takes a while. */
+/** Typical duration of an upgrade of a small cluster. */
 const UPGRADE_TAKES_MS = 240_000
 
 function upgrade(line: Line, commandAt: number, host: string, estate: Estate): Exit | Pending {
@@ -256,7 +255,7 @@ function upgrade(line: Line, commandAt: number, host: string, estate: Estate): E
   }
 }
 
-/** All nodes come to the new version, or with workers held back the managers only: a worker follows when its label goes. */
+/** Upgrades all nodes, or only the managers if `holdsWorkers` is set. Held workers get the hold label. */
 function finishUpgrade(estate: Estate, image: string, holdsWorkers: boolean): Exit {
   const ucp = twinUcp(estate)
   const swarm = (estate.shared['swarms'] as unknown as { [id: string]: TwinSwarm })[ucp?.swarm ?? '']
@@ -267,7 +266,7 @@ function finishUpgrade(estate: Estate, image: string, holdsWorkers: boolean): Ex
   const fresh = agents(repository.replace(/\/ucp$/, ''), version, estate.clockMs - INSTALL_TAKES_MS)
   const labelled = (one: TwinAgent, is: boolean): TwinAgent => ({ ...one, labelled: { name: HOLD, is } })
   const old = swarm.agents.filter(one => one.role === 'worker' && one.labelled?.is !== true)
-  // A run that is repeated finds the workers as the first one left them.
+  // A repeated upgrade must not hold back workers that were already released.
   const again = old.some(one => one.image.endsWith(`:${version}`))
   const held = again ? swarm.agents.filter(one => one.labelled?.is === true) : old
   if (holdsWorkers && !again)

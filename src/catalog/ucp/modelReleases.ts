@@ -1,11 +1,11 @@
 import { compareVersions } from '../../plan/version.ts'
 
-/** The oldest engine for a line of UCP [docs.mirantis.com/mke/3.8/ops/upgrades-and-migrations, mke4/3.9/release-notes]. */
+/** Minimum engine per UCP version [docs.mirantis.com/mke/3.8/ops/upgrades-and-migrations, mke4/3.9/release-notes]. */
 const leastEngine: { readonly [line: string]: string } = { '3.8': '23.0.1', '3.9': '25.0.12' }
 
 const line = (version: string): string => version.split('.').slice(0, 2).join('.')
 
-/** Why the vendor's upgrade does not go from one version to another on an engine; undefined: it does. The words are ours, theirs are not known. */
+/** Returns the reason why UCP would refuse the upgrade, if any. The wording is not the vendor's. */
 export function unfitUpgrade(from: string, to: string, engine = ''): string | undefined {
   const least = leastEngine[line(to)]
   if (least !== undefined && compareVersions(engine, least) < 0)
@@ -16,8 +16,8 @@ export function unfitUpgrade(from: string, to: string, engine = ''): string | un
 }
 
 /**
- * UCP speaks an older API than the engine serves: 29.0 none below 1.44, which clients before MKE 3.8.11 speak [docker/docs#23910]; 29.7.2 is said to
- * serve 1.40 again.
+ * True if the engine rejects UCP's API version. Engine 29.0 requires API 1.44, which MKE supports from 3.8.11
+ * [docker/docs#23910]. Engine 29.7.2 reportedly accepts API 1.40 again.
  */
 export function isCutOff(ucp: string, engine = ''): boolean {
   return (

@@ -6,10 +6,9 @@ import { CERTIFICATE_VOLUME } from './commands.ts'
 import { twinUcp } from './estate.ts'
 import { conflictText, logLine } from './logText.ts'
 
-/** About two minutes is its own limit. */
 const TAKES_MS = 60_000
 
-/** `docker run … ucp:VERSION uninstall-ucp` on a manager: all nodes are cleared, the swarm stays. `words`: what stands after it. */
+/** Simulates `uninstall-ucp`, which removes UCP from all nodes and keeps the swarm. */
 export function uninstall(words: readonly string[], host: string, estate: Estate): Exit | Pending {
   const state = engineState(estate, host)
   if (state.containers['ucp']) return exit(125, '', conflictText())
@@ -40,7 +39,7 @@ function finish(estate: Estate, host: string, purge: boolean): Exit {
     const { containers, volumes } = engineState(estate, name)
     for (const one of Object.keys(containers))
       if (one.startsWith('ucp-')) Reflect.deleteProperty(containers, one)
-    // The volume of the server's certificates may remain.
+    // The real uninstaller may leave the server certificate volume behind.
     for (const one of Object.keys(volumes))
       if (one.startsWith('ucp-') && one !== CERTIFICATE_VOLUME) Reflect.deleteProperty(volumes, one)
   }

@@ -6,11 +6,11 @@ import { flagValue } from '../extraFlags.ts'
 import { portsOf } from '../ports.ts'
 import { isAddress } from './address.ts'
 
-/** The engine's own pool for overlay networks, when `swarm init` is not told another. */
+/** Docker's default address pool for overlay networks. */
 const swarmPool = '10.0.0.0/8'
-/** The first 256 overlay networks of that pool, which are given out in order, and DTR's network. */
+/** Ranges most likely to be in use: the first 256 overlay networks of the default pool, and DTR's network. */
 const earlyOverlays = ['10.0.0.0/16', '10.1.0.0/24']
-/** docker0 and docker_gwbridge. */
+/** Default subnets of docker0 and docker_gwbridge. */
 const bridges = ['172.17.0.0/16', '172.18.0.0/16']
 /** Default of `--service-cluster-ip-range`. */
 const serviceRangeDefault = '10.96.0.0/16'
@@ -120,7 +120,7 @@ export function networkRules(topology: Topology, ucp: UcpSpec): readonly Finding
   ]
 }
 
-/** Nodes that are known by an address over which overlay networks carry nothing. */
+/** Reports nodes with an IPv6 address, because overlay networks do not work over IPv6. */
 export function byIpv6({ hosts, docker }: Topology): readonly Finding[] {
   return docker.hosts.flatMap(name => {
     const address = hosts[name]?.address ?? ''
@@ -131,7 +131,7 @@ export function byIpv6({ hosts, docker }: Topology): readonly Finding[] {
   })
 }
 
-/** The interface for the traffic of containers that every node has; undefined where none is named, or the address of one host. */
+/** Returns the value of `--data-path-addr` if it is an interface name rather than an IP address. */
 export function dataInterface({ extraFlags }: UcpSpec): string | undefined {
   const value = flagValue(extraFlags, '--data-path-addr')?.value
   return value === undefined || isAddress(value) ? undefined : value
@@ -232,7 +232,7 @@ function podRange({ hosts, docker }: Topology, ucp: UcpSpec): readonly Finding[]
   return findings
 }
 
-/** Hosts whose address an overlay network may take. */
+/** Warns about hosts whose address lies in a range used for overlay networks. */
 export function hostsInOverlays({ hosts, docker, dtr, swarm }: Topology): readonly Finding[] {
   const chosen = flagValue(dtr?.extraFlags ?? [], '--overlay-subnet')
   const ranges =

@@ -3,15 +3,8 @@ import type { Check, Command, HostName, Value } from '../../plan/step.ts'
 import type { CertificateSpec, UcpSpec } from '../../playbook/topology.ts'
 import { fieldsOf, isMissing, textArg } from '../os/text.ts'
 
-/**
- * A certificate of one's own on a UCP that runs: files ca.pem, cert.pem and key.pem in volume ucp-controller-server-certs of every manager,
- * then a restart of its controller.
- */
 
-/**
- * $1 port. Prints digest and name of the two public files in the volume, whether there is a key, and whether the controller serves this very
- * certificate: by the fingerprint that openssl of the host takes of both. `served=none`: nothing answers with a certificate.
- */
+/** Prints the digests of the certificate files and whether the controller on port $1 serves that certificate. */
 export const OWN_CERTIFICATE = `command -v openssl >/dev/null || { echo 'there is no openssl on this host' >&2; exit 3; }
 folder=$(LC_ALL=C docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
@@ -22,7 +15,7 @@ there=$(openssl s_client -connect "127.0.0.1:$1" </dev/null 2>/dev/null | openss
 if [ -z "$there" ]; then echo served=none; elif [ "$there" = "$mine" ]; then echo served=yes; else echo served=no; fi
 echo end=1`
 
-/** $1 a tag, then digests of ca.pem and cert.pem that are to be replaced. Keeps the three files beside themselves under the tag, once: those of other tags go. */
+/** Backs up the certificate files as `.before-$1.*`, unless already done, and deletes older backups. */
 export const KEEP = `set -u; umask 077
 folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
@@ -32,7 +25,7 @@ for name in ca.pem cert.pem key.pem; do
   [ -e ".before-$1.$name" ] || { cp -p "$name" ".new.$name" && mv -f ".new.$name" ".before-$1.$name"; } || exit
 done`
 
-/** $1 a tag: puts the files back that were kept under it. */
+/** Restores the certificate files from the backup tagged $1. */
 export const BACK = `set -u; umask 077
 folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
@@ -41,12 +34,11 @@ for name in ca.pem cert.pem key.pem; do
   cp -p ".before-$1.$name" ".new.$name" && mv -f ".new.$name" "$name" || exit
 done`
 
-/** The certificate of one's own on a manager. */
 export const ownCertificate: Fact<{
   readonly ca: string | null
   readonly cert: string | null
   readonly key: boolean
-  /** The controller serves this certificate; 'none': nothing answers. */
+  /** True if the controller serves this certificate; 'none' if the controller does not respond. */
   readonly served: boolean | 'none'
 }> = {
   name: 'ucp.owncertificate',
@@ -74,7 +66,7 @@ export function askOwnCertificate({ controllerPort }: UcpSpec, host: HostName) {
   return ask(ownCertificate, host, { port: controllerPort })
 }
 
-/** The playbook's certificate is in the volume of a manager, and its controller serves it. */
+/** Checks that the manager stores and serves the playbook's certificate. */
 export function isInForce(ucp: UcpSpec, { ca, cert }: CertificateSpec, host: HostName): Check {
   return {
     ...askOwnCertificate(ucp, host),
@@ -82,17 +74,16 @@ export function isInForce(ucp: UcpSpec, { ca, cert }: CertificateSpec, host: Hos
   }
 }
 
-/** Keeps what stands in the volume, so that it can be put back. `tag` names the certificate that replaces it. */
+/** Backs up the current certificate files. `tag` identifies the replacement certificate. */
 export const keepCommand = (tag: string): Command => ({
   argv: ['sh', '-c', KEEP, 'runbook-ucp-certificate-keep', tag],
 })
 
-/** Puts back what `keepCommand` kept. */
 export const backCommand = (tag: string): Command => ({
   argv: ['sh', '-c', BACK, 'runbook-ucp-certificate-back', tag],
 })
 
-/** Has the controller of a manager read its certificate: for seconds nothing answers there. */
+/** Restarts the controller so that it reloads its certificate. The controller is down for a few seconds. */
 export const restartCommand: Command & { readonly argv: readonly Value[] } = {
   argv: ['docker', 'restart', '--time', '10', 'ucp-controller'],
 }

@@ -7,7 +7,7 @@ import { CERTIFICATE_VOLUME } from './commands.ts'
 import { controllerOn, twinUcp } from './estate.ts'
 import { sha256 } from './modelBootstrapper.ts'
 
-/** How the twin's UCP takes a certificate of one's own. What a controller serves is what its files were when it was last started. */
+/** Simulates certificate replacement. A controller serves the files that it loaded at its last start. */
 export const ownCertificateModel: Model = (line, host, estate) => {
   const [program, ...words] = line.argv
   const named = program === 'sh' && words[0] === '-c' ? (words[2] ?? '') : ''
@@ -21,14 +21,14 @@ export const ownCertificateModel: Model = (line, host, estate) => {
 
 const names = ['ca.pem', 'cert.pem', 'key.pem']
 
-/** Files in a manager's volume: UCP copies those of the install to managers that join. */
+/** Returns a manager's certificate files. Managers that joined later have the files from the installation. */
 function filesOn(estate: Estate, host: string): { readonly [name: string]: string } | undefined {
   const found = peekEngine(estate, host).volumes[CERTIFICATE_VOLUME]?.files
   if (found !== undefined) return found
   return controllerOn(estate, host) === undefined ? undefined : ownOf(estate)
 }
 
-/** What UCP serves where nobody has put anything: the certificate of its install, or one it has made itself. */
+/** Returns the certificate files supplied at installation, or else UCP's self-generated files. */
 function ownOf(estate: Estate): { readonly [name: string]: string } {
   const ucp = twinUcp(estate)
   return (

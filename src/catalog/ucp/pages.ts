@@ -1,7 +1,7 @@
 import type { RulePage } from '../../plan/finding.ts'
 import { pages as upgradePages } from '../upgrades/findings.ts'
 
-/** Pages of the codes that come from what was seen on the hosts, RB0840 to RB0859, and what found no place there. */
+/** `runbook explain` pages for the findings about UCP and swarm hosts. */
 export const pages: readonly RulePage[] = [
   ...upgradePages,
   {

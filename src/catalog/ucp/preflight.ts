@@ -24,7 +24,7 @@ import { runningVersion, wayOf } from './plays/upgrade.ts'
 import { trustOf, trustSwitchedOff } from './trust.ts'
 import { findings as upgradeFindings } from '../upgrades/findings.ts'
 
-/** What is asked before a plan is made, beyond what its own checks ask. */
+/** Returns the facts to collect before planning, in addition to those that the steps' checks need. */
 export function asks(topology: Topology): readonly FactRef[] {
   const { ucp } = topology
   if (!ucp) return []
@@ -50,7 +50,7 @@ export function asks(topology: Topology): readonly FactRef[] {
   ]
 }
 
-/** Findings over what was seen: swarms, versions, leftovers, sizes, the administrator's password. */
+/** Runs all preflight checks for UCP against the facts collected from the hosts. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   const { ucp } = topology
   if (!ucp) return []
@@ -71,7 +71,7 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   ])
 }
 
-/** The code whose acceptance says: there are backups, taken and verified. */
+/** Code of the finding that an operator accepts to confirm that verified backups exist. */
 const BACKUP = 'RB0830'
 
 function versions(topology: Topology, ucp: UcpSpec, through: HostName, facts: Facts): readonly Finding[] {

@@ -4,10 +4,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { otherVoters } from './leavers.ts'
 import { askContainers } from '../docker/facts.ts'
 
-/**
- * UCP's two databases, one member on every manager that carries the container. Managers that are none
- * of the playbook's are members too until they are demoted.
- */
+/** Returns the quorums of UCP's etcd and auth store, including managers that the playbook does not name. */
 export function quorums(topology: Topology, facts: Facts): readonly Quorum[] {
   const others = otherVoters(topology, facts)
   const database = (name: string, container: string): Quorum => ({

@@ -4,7 +4,7 @@ import { LEAVE_OLD } from '../docker/refound.ts'
 import { UNLOCK } from '../docker/unlock.ts'
 import { SWEEP } from './scripts.ts'
 
-/** Every command that brings UCP's databases back on the one manager that is left, with its source. */
+/** Commands that repair UCP's databases on the surviving manager, with their sources. */
 export const repairCommands = [
   {
     name: 'etcd health',
@@ -28,17 +28,17 @@ export const repairCommands = [
   },
 ] as const
 
-/** What commands of a repair may say without it being the end of it, and what is done then: given to the scripts as their words. */
+/** Patterns of known transient errors, after which the repair scripts retry. */
 export const benign = {
-  /** The engine is restarted once, then the container is made again. */
+  /** On this error the script restarts Docker once and recreates the container. */
   etcd: 'OCI runtime create failed',
-  /** The container of the store is restarted, then the command is given again. */
+  /** On these errors the script restarts the auth store container and retries. */
   authStore: 'unable to connect to database cluster|connection reset by peer',
 } as const
 
 /**
- * Words: IMAGE, BENIGN. Standard input: the key of a swarm with autolock, or an empty line. Makes the etcd of this manager a cluster of itself, with what it holds. The agent is told to leave it alone
- * meanwhile; whatever happens, ucp-kv is started and the agent let go on at the end.
+ * Rebuilds etcd as a single-member cluster while UCP's agent is paused. Always restarts ucp-kv and the agent.
+ * Arguments: IMAGE, retryable error pattern. Stdin: the swarm's unlock key, or an empty line.
  */
 export const ETCD_ALONE = `set -u
 IFS= read -r key
@@ -78,7 +78,7 @@ until docker logs runbook-etcd 2>&1 | grep -qE 'ready to serv(e|ice) client requ
 done
 docker stop runbook-etcd >/dev/null`
 
-/** Words: IMAGE, ADDRESS, COUNT, BENIGN. Tells the auth store that it has so many replicas. */
+/** Sets the replica count of UCP's auth store. Arguments: IMAGE, ADDRESS, COUNT, retryable error pattern. */
 export const AUTH_ALONE = `set -u
 i=0
 while :; do
@@ -90,11 +90,11 @@ while :; do
   sleep 10
 done`
 
-/** Makes a host that was a manager of a group that is no more a bare one: out of its old swarm, and what UCP left away. */
+/** Makes a former manager leave its stale swarm, then removes UCP's containers and volumes. */
 export const CLEAR = `${LEAVE_OLD}
 ${SWEEP}`
 
-/** The tool's second interface, which UCP's own commands use, is not the one that it speaks by itself from etcd 3.4 on (etcd-io/etcd#9600). */
+/** Tries the etcdctl v2 syntax first, then v3, which is the default from etcd 3.4 (etcd-io/etcd#9600). */
 const ETCD_HEALTH = `at=https://127.0.0.1:2379 tls=/etc/docker/ssl
 said=$(docker exec ucp-kv etcdctl --endpoint $at --ca-file $tls/ca.pem --cert-file $tls/cert.pem --key-file $tls/key.pem cluster-health 2>&1)
 code=$?
@@ -105,7 +105,6 @@ esac
 printf '%s\\n' "$said"
 exit $code`
 
-/** The etcd of a manager, asked on it: null without a container that runs, else {healthy}, by the last word of its own tool. */
 export const etcd: Fact = {
   name: 'ucp.etcd',
   about:
@@ -123,12 +122,12 @@ export const etcd: Fact = {
   },
 }
 
-/** @param key opens the swarm where the engine has to be restarted */
+/** `key` unlocks the swarm if the script has to restart Docker. */
 export function etcdAlone(image: string, key: Value): Command {
   return { argv: ['sh', '-c', ETCD_ALONE, 'runbook-ucp-etcd-alone', image, benign.etcd], stdin: key }
 }
 
-/** @param address where the store of this manager listens: its address in the swarm */
+/** `address` is the manager's swarm address, where its auth store listens. */
 export function authAlone(image: string, address: Value): Command {
   return { argv: ['sh', '-c', AUTH_ALONE, 'runbook-ucp-auth-alone', image, address, '1', benign.authStore] }
 }
@@ -137,7 +136,7 @@ export function clearCommand(): Command {
   return { argv: ['sh', '-c', CLEAR, 'runbook-ucp-clear'] }
 }
 
-/** The swarm's own name for where a manager is. */
+/** Returns a reference to the address that the host advertises in the swarm. */
 export function addressOf(host: HostName): Value {
   return { fact: { fact: 'docker.swarm', host }, pick: 'nodeAddr' }
 }

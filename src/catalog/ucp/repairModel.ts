@@ -9,7 +9,7 @@ import { twinUcp } from './estate.ts'
 const ETCD_TAKES_MS = 30_000
 const AUTH_TAKES_MS = 20_000
 
-/** How the twin answers `repair.ts`; undefined: none of it. `sweep` is what SWEEP does there. */
+/** Simulates the scripts in `repair.ts`. Returns undefined for any other script. */
 export function repairScript(
   name: string,
   host: string,
@@ -40,7 +40,7 @@ function clear(host: string, estate: Estate, sweep: (estate: Estate, host: strin
   return left.stdout === '' ? sweep(estate, host) : left
 }
 
-/** What UCP's etcd says through its own tool, errors in line with the rest. */
+/** Simulates the etcdctl health check. Errors go to stdout, as in the real script. */
 export function etcdHealth(host: string, estate: Estate): Exit {
   const found = swarmOf(estate, host)
   const container = containersOn(estate, host)['ucp-kv']

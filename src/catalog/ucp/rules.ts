@@ -31,7 +31,7 @@ export const pages: readonly RulePage[] = [
 
 const find = finder(sizingPages)
 
-/** What can be said about UCP from the playbook alone. */
+/** Validates the `ucp` section of the playbook without contacting any host. */
 export function rules(topology: Topology): readonly Finding[] {
   const { ucp } = topology
   if (ucp === undefined) return []

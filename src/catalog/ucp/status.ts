@@ -7,7 +7,6 @@ import { haltedText, heardOf, nodeRow } from '../swarm/status.ts'
 import { founder, isLicensed } from './cluster.ts'
 import { askLicense, askNode, askPing, askWebCertificate, versionOn } from './facts.ts'
 
-/** One row a manager, a worker, and the licence. */
 export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { ucp } = topology
   if (!ucp) return []
@@ -63,7 +62,7 @@ function licenseRow(through: HostName, facts: Facts): StatusRow {
     : { item, state: 'ok', detail: 'stored in the swarm; when it ends could not be told' }
 }
 
-/** When a manager's web certificate ends. No clock here: the reader knows what day it is. None where it could not be told. */
+/** Returns a status row with the expiry of a manager's web certificate, or no row if the expiry is unknown. */
 function certificateRow(ucp: UcpSpec, host: HostName, facts: Facts): readonly StatusRow[] {
   const seen = answerTo(askWebCertificate(ucp, host), facts)
   if (!seen) return []

@@ -1,6 +1,6 @@
 import { DOCKER_LIFECYCLE, type SupportLine } from '../supportLine.ts'
 
-/** Lines of UCP, later MKE, oldest first. */
+/** Release lines of UCP (later MKE), oldest first. */
 export const lines: readonly SupportLine[] = [
   { line: '3.0' },
   { line: '3.1', ends: '2020-11-06', source: DOCKER_LIFECYCLE },

@@ -6,13 +6,13 @@ import { askConfig } from './facts.ts'
 const SECTION = 'trust_configuration'
 const KEY = 'require_content_trust'
 
-/** What UCP says of enforced content trust; undefined when it says nothing of it, which is its default: off. */
+/** Returns UCP's `require_content_trust` setting; undefined if unknown or unset (the default is off). */
 export function trustOf(ucp: UcpSpec, manager: HostName, facts: Facts): boolean | undefined {
   const value = answerTo(askConfig(ucp, manager, SECTION), facts)?.settings?.[KEY]
   return typeof value === 'boolean' ? value : undefined
 }
 
-/** Enforced content trust refuses the new images of an upgrade. */
+/** Checks that content trust is off, since it would reject the images of an upgrade. */
 export function trustIsOff(ucp: UcpSpec, manager: HostName, facts: Facts): Check {
   const said = trustOf(ucp, manager, facts) !== undefined
   return {
@@ -21,7 +21,7 @@ export function trustIsOff(ucp: UcpSpec, manager: HostName, facts: Facts): Check
   }
 }
 
-/** The part of the playbook's own configuration keys that switches it off, to be done before any upgrade; undefined when it does not. */
+/** Returns the configuration that disables content trust, if the playbook disables it. */
 export function trustSwitchedOff({ config }: UcpSpec): NonNullable<UcpSpec['config']> | undefined {
   return config?.[SECTION]?.[KEY] === false ? { [SECTION]: { [KEY]: false } } : undefined
 }

@@ -18,10 +18,7 @@ const MANAGERS = 'Swarm managers'
 const WORKERS = 'Swarm workers'
 const NODES = 'Swarm nodes'
 
-/**
- * A swarm from nothing, in this order: first manager, the others one by one, then managers that are to be workers, one by one, and workers
- * together. What is set on single nodes and on the whole comes last.
- */
+/** Builds the swarm in this order: first manager, other managers one by one, demotions, workers, settings. */
 export const converge: Play = ({ topology, facts, after }) => {
   const spec = topology.swarm && takingPart(topology.swarm, facts)
   if (!spec) return []
@@ -76,7 +73,7 @@ function joinWorker(topology: Topology, host: HostName, through: HostName, needs
   })
 }
 
-/** By the engine's API, since the command prints a token. */
+/** Uses the engine API because `docker swarm init` would print a join token. */
 function initStep(topology: Topology, spec: SwarmSpec, host: HostName, needs: readonly StepId[]): Step {
   const { dataPathPort, defaultAddrPool, defaultAddrPoolMaskLength: length } = spec
   const body = {
@@ -84,7 +81,7 @@ function initStep(topology: Topology, spec: SwarmSpec, host: HostName, needs: re
     ...entryOf(topology, host),
     ...(dataPathPort !== undefined && { DataPathPort: dataPathPort }),
     ...(defaultAddrPool && { DefaultAddrPool: defaultAddrPool }),
-    // A range without a size is refused.
+    // Docker rejects an address pool without a subnet size.
     ...((defaultAddrPool ?? length) !== undefined && { SubnetSize: length ?? defaults.subnetSize }),
   }
   return {
@@ -124,7 +121,7 @@ function autolockStep(on: boolean, host: HostName, needs: readonly StepId[]): St
   }
 }
 
-/** What the playbook says of single nodes, each once it is one. @param entries the steps by which nodes become what they shall be */
+/** Returns steps that set node labels and availability, each after the node's join or role change in `entries`. */
 function nodeSteps(
   spec: SwarmSpec,
   through: HostName,
@@ -133,12 +130,12 @@ function nodeSteps(
 ): readonly Step[] {
   const { nodes = {} } = spec
   return entries.flatMap(({ id, goal }) => {
-    // The demotion of a manager is a step of the one it is worked through.
+    // A demotion step runs on another manager, so take the affected host from the step's goal.
     const host = goal.find(({ fact }) => fact === 'docker.swarm')?.host
     const wanted = host === undefined ? undefined : nodes[host]
     if (host === undefined || !wanted) return []
     const step = nodeStep(wanted, host, through, [id])
-    // Who joins comes in as available as it shall be.
+    // A new node gets its availability when it joins, so the join step may already satisfy these checks.
     const checks = step.goal.filter(({ fact }) => fact === 'docker.node')
     return [members.has(host) ? step : { ...step, mayFollow: { checks, hosts: [host] } }]
   })

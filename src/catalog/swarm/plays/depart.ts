@@ -12,17 +12,14 @@ const SECTION = 'Nodes that leave'
 const LOST = 'Nodes that are lost'
 
 interface Leaving {
-  /** Ids and kinds of its steps begin with it. */
+  /** Prefix of the step ids and kinds. */
   readonly product: ReturnType<typeof sectionOf>
   readonly through: HostName
-  /** Managers that must all be reachable before a live one is demoted: the playbook's that were seen as managers. */
+  /** Managers that must be reachable before a live manager is demoted. */
   readonly others: readonly HostName[]
 }
 
-/**
- * Nodes that cannot come back: demoted and struck off the list by a healthy manager, before anything joins. A dead manager would
- * otherwise count as a member for every newcomer.
- */
+/** Demotes and removes dead nodes. Runs before any join, because dead managers still count towards quorum. */
 export function strikeOff(
   { topology, facts }: { readonly topology: Topology; readonly facts: Facts },
   after: readonly StepId[],
@@ -40,10 +37,7 @@ export function strikeOff(
   )
 }
 
-/**
- * Live nodes that are to go, after all that was to be taken off them: demoted, reconciled, drained, out by their own word, struck off
- * the list. One after another, managers first, each only while every other manager is reachable.
- */
+/** Removes live nodes one at a time, managers first: demote, drain, leave, delete from the node list. */
 export const depart: Play = ({ topology, facts, after }) => {
   const leaving = leavingOf(topology, facts)
   if (!leaving) return []
@@ -66,7 +60,7 @@ function leavingOf(topology: Topology, facts: Facts): Leaving | undefined {
   return spec && { product: sectionOf(topology), through: founder(spec, facts), others: spec.managers }
 }
 
-/** Every step needs the one before it; `needs` of the builders is filled in here. */
+/** Builds the steps and makes each step depend on the previous step. */
 function chain(
   builders: readonly ((needs: readonly StepId[]) => readonly Step[])[],
   after: readonly StepId[],
@@ -118,7 +112,7 @@ export function demote(
     needs,
     requires: [
       quorate(through),
-      // A live manager is given up only while all that stay are there.
+      // Demote a live manager only while all remaining managers are reachable.
       ...(alive
         ? others.map(other => ({
             fact: 'docker.node',
@@ -174,7 +168,7 @@ function drain({ product, through }: Leaving, { id, name }: Leaver, needs: reado
   }
 }
 
-/** Several steps, so that each can be taken up again by itself. */
+/** Leaving, deleting the node and cleaning up are separate steps, so that each can be resumed. */
 function leave(
   { product, through }: Leaving,
   { id, name }: Leaver,
@@ -231,7 +225,7 @@ function leave(
   ]
 }
 
-/** Without its host's help. What is on the host stays there, so it must be wiped before it may join again. */
+/** Force-removes a node without contacting its host. The host must be wiped before it can join again. */
 function strike(
   { product, through }: Leaving,
   { alive, id, manager, name, why }: Leaver,

@@ -12,14 +12,13 @@ import { nodeIs } from '../../ucp/cluster.ts'
 import { dataInterface } from '../../ucp/networkRules.ts'
 import { type ClusterSpec, sectionOf } from '../swarmIn.ts'
 
-/** Where every node listens for managers. */
 export const LISTEN = '0.0.0.0:2377'
 
 type Role = 'manager' | 'worker'
 
 /**
- * The playbook's nodes without those that are locked, in error or on their way back: nothing is done on them. Undefined: the swarm is there and
- * waits for its managers, and whatever was founded now would be a second one.
+ * Returns the spec without locked, failed or pending nodes. Returns undefined if such managers exist and no leader is
+ * visible, because initialising a swarm then would create a second swarm.
  */
 export function takingPart<Spec extends ClusterSpec>(spec: Spec, facts: Facts): Spec | undefined {
   const takesPart = (host: HostName): boolean => haltedAs(facts, host) === undefined
@@ -27,12 +26,11 @@ export function takingPart<Spec extends ClusterSpec>(spec: Spec, facts: Facts): 
   return { ...spec, managers: spec.managers.filter(takesPart), workers: spec.workers.filter(takesPart) }
 }
 
-/** A host joins the swarm in this step. */
 export function isJoin({ kind }: Pick<Step, 'kind'>): boolean {
   return /^(ucp|swarm)\.join(Manager|Worker)$/.test(kind)
 }
 
-/** How a node comes in: by which address the others reach it, which way containers send to each other, whether it takes tasks. Absent: the engine chooses. */
+/** Returns the node's address and availability fields for a swarm init or join request. */
 export function entryOf(
   { hosts, ucp, swarm }: Topology,
   host: HostName,
@@ -52,7 +50,7 @@ export function entryOf(
   }
 }
 
-/** The host asks the engine of `through` to let it in, by the engine's own API so that the token is no argument. */
+/** Joins through the engine API, which keeps the join token out of process arguments. */
 export function joinOp(topology: Topology, host: HostName, through: HostName, role: Role): Op {
   const manager = { fact: { fact: 'docker.swarm', host: through }, pick: 'nodeAddr' } as const
   const isIpv6 = topology.hosts[through]?.address.includes(':') === true
@@ -62,7 +60,7 @@ export function joinOp(topology: Topology, host: HostName, through: HostName, ro
     RemoteAddrs: [{ join: isIpv6 ? ['[', manager, ']:2377'] : [manager, ':2377'] }],
     JoinToken: tokenFrom(through, role),
   })
-  // The engine goes on joining by itself after this message, so it is the goal that tells.
+  // The join timeout message is not a failure: the engine keeps joining in the background.
   const failsOn = String.raw`"message"\s*:\s*"(?!Timeout was reached before node joined)`
   return enginePost('/swarm/join', body, { timeoutSeconds: 60, failsOn })
 }
@@ -75,7 +73,7 @@ function joinRequires(topology: Topology, host: HostName, through: HostName): re
   ]
 }
 
-/** A host that joins as what it shall be. `own`: what the product says of it and wants to hold then. */
+/** Builds a step that joins a host to the swarm. The caller supplies title, goal and timing. */
 export function joinStep(
   topology: Topology,
   [host, role]: readonly [HostName, Role],
@@ -105,7 +103,7 @@ function demoted(host: HostName, through: HostName): readonly Op[] {
   ]
 }
 
-/** Out of the swarm again: leave on the node itself, then delete the node once managers see that it is down. */
+/** Undoes a join: the host leaves the swarm, and its node is deleted once the managers list it as down. */
 function leaves(host: HostName, through: HostName, before: readonly Op[]): Change {
   return {
     goal: [
@@ -122,7 +120,7 @@ function leaves(host: HostName, through: HostName, before: readonly Op[]): Chang
   }
 }
 
-/** Ends a join that never came through. Who was ever let into a swarm has a certificate of it, and stays where it is. */
+/** Cancels a join that never completed. Refuses if the host has a node certificate from any swarm. */
 export const GIVE_UP_JOIN = `root=$(docker info --format '{{.DockerRootDir}}') || exit
 case $(docker info --format '{{.Swarm.LocalNodeState}}|{{.Swarm.NodeID}}') in
 'pending|' | 'error|')
@@ -131,7 +129,7 @@ case $(docker info --format '{{.Swarm.LocalNodeState}}|{{.Swarm.NodeID}}') in
   exec docker swarm leave --force ;;
 esac`
 
-/** The join of a host whose last one ran out of its time. Its engine still asks, and takes no other join meanwhile. */
+/** Makes a join step cancel the host's timed-out join first, since the engine refuses a second join. */
 export function anew(step: Step): Step {
   if (!isJoin(step)) return step
   const leave: Op = {

@@ -12,10 +12,9 @@ import { joinOp } from './join.ts'
 export const ALONE = 'One manager alone'
 const BACK = 'Managers that come back'
 
-/** One manager from which the group of managers is made anew. */
+/** The surviving manager from which the swarm is rebuilt. */
 export interface Alone {
   readonly topology: Topology
-  /** The manager that is kept. */
   readonly host: HostName
 }
 
@@ -25,12 +24,12 @@ export const leads = (host: HostName): Check => ({
   is: { state: 'active', manager: true, quorum: true },
 })
 
-/** Takes a host out of a swarm that only it believes in, with what UCP left there. One that is in a swarm with a leader is left alone. */
+/** Makes a host leave its stale swarm and removes UCP's leftovers. Does nothing if that swarm has a leader. */
 export function clearOld({ ucp }: Pick<Topology, 'ucp'>): Op {
   return { exec: ucp ? clearCommand() : leaveOldCommand(), timeoutSeconds: 600, failsOn: FATAL_LINE }
 }
 
-/** The swarm anew. Other managers that still run are a minority of the old group: alone they can do nothing, and they are cleared later. */
+/** Rebuilds the swarm from one manager. Other running managers lack a quorum and are wiped later. */
 export function refound({ topology, host }: Alone, needs: readonly StepId[]): Step {
   return {
     ...plain,
@@ -40,9 +39,8 @@ export function refound({ topology, host }: Alone, needs: readonly StepId[]): St
     section: ALONE,
     host,
     needs,
-    // Whether there is a leader after all, the script asks for a while by itself: a look may meet an election.
-    // One that was restarted without the others is pending and a manager all the same, seen on real engines.
-    // What the steps after this one cannot do without is asked before the old group is given up.
+    // The script itself checks for a leader, since a single check could hit an election. The state is not checked,
+    // because a manager restarted alone is "pending". Later steps need UCP's database containers.
     requires: [
       { fact: 'docker.swarm', host, is: { manager: true } },
       ...(topology.ucp ? ['ucp-kv', 'ucp-auth-store'] : []).map(name => ({
@@ -60,7 +58,6 @@ export function refound({ topology, host }: Alone, needs: readonly StepId[]): St
   }
 }
 
-/** Managers that are gone, off the list of nodes. */
 export function forgotten(
   { topology, host }: Alone,
   gone: readonly HostName[],
@@ -85,8 +82,8 @@ export function forgotten(
 }
 
 /**
- * A host that was a manager of the old group: its engine on, cleared of that group and of what UCP left there, then a new manager. All in
- * one step, so that the next host is not looked at before this one is well: two old managers at once could act for the old group.
+ * Wipes the old swarm from a former manager and joins it again. This is a single step so that only one former manager
+ * runs at a time: two of them could revive the old swarm.
  */
 export function comesBack(
   { topology, host: through }: Alone,
@@ -113,7 +110,7 @@ export function comesBack(
       forget(through, host),
       joinOp(topology, host, through, 'manager'),
     ],
-    // All of it can be told while its engine is still off; what it cannot tell of itself, the manager that is kept says.
+    // These checks can all be evaluated while the host's engine is still stopped.
     goal: [
       engineRuns(topology.docker, host),
       nodeIs(through, host, {
@@ -124,16 +121,16 @@ export function comesBack(
       }),
       ...isWell(host),
     ],
-    // Gone on with after its time limit: one that has joined and only gets well slowly is neither cleared nor joined again.
+    // When resuming after a timeout, a host that has joined but is slow to become healthy is not wiped again.
     ...(ucp && { mayFollow: { checks: isWell(host), hosts: [host] } }),
-    // A join may take five minutes and say in the meantime that it timed out.
+    // A join can take five minutes, even after the engine has reported a timeout.
     withinSeconds: 900,
     risk: 'irreversible',
     takes: { p50Seconds: 180, p90Seconds: 600 },
   }
 }
 
-/** Workers kept their place in the swarm, and find the manager that is left by themselves. */
+/** Waits for the workers, which keep their membership and reconnect to the surviving manager. */
 export function nodesBack(
   { topology, host }: Alone,
   workers: readonly HostName[],

@@ -9,13 +9,12 @@ import { demote, isNode, quorate } from './depart.ts'
 
 const SECTION = 'Swarm managers'
 
-/** The nodes by hostname. What is left of a host that was built anew since is none of them. */
+/** Returns the swarm's nodes by hostname, without the stale entries of rebuilt hosts. */
 export function membersSeen(spec: ClusterSpec, facts: Facts): ReadonlyMap<HostName, Node> {
   const own = nodesSeen(spec, facts).filter(({ hostname, id }) => !isAnother(facts, hostname, id))
   return new Map(own.map(node => [node.hostname, node]))
 }
 
-/** A worker that is to be a manager. */
 export function promote({ hostname: host, id }: Node, through: HostName, needs: readonly StepId[]): Step {
   const turn = (verb: 'promote' | 'demote') =>
     ({ exec: { argv: ['docker', 'node', verb, id] }, on: through, timeoutSeconds: 60 }) as const
@@ -27,7 +26,7 @@ export function promote({ hostname: host, id }: Node, through: HostName, needs: 
     section: SECTION,
     host,
     needs,
-    // Its engine may have been started just now.
+    // Allow a minute, because the node's engine may have just been started.
     requires: [quorate(through), { ...isNode(through, id, { state: 'ready' }), withinSeconds: 60 }],
     goal: isManager(host, through),
     run: [turn('promote')],
@@ -37,7 +36,6 @@ export function promote({ hostname: host, id }: Node, through: HostName, needs: 
   }
 }
 
-/** A manager that is to be a worker, while all that stay managers are there. */
 export function demoteToWorker(
   { hostname: host, id }: Node,
   through: HostName,

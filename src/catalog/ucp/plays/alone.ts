@@ -7,17 +7,17 @@ import { type Alone, ALONE, leads } from '../../swarm/plays/refound.ts'
 import { databasesRun, isHealthy } from '../cluster.ts'
 import { addressOf, authAlone, etcdAlone } from '../repair.ts'
 
-/** UCP's databases on the manager that is kept. */
+/** The surviving manager on which UCP's databases are repaired. */
 export interface Databases extends Alone {
   readonly ucp: UcpSpec
-  /** Prefix and version of UCP's images as they run there: 'docker', '3.2.6'. */
+  /** Repository prefix of the running UCP images, e.g. 'docker'. */
   readonly repository: string
   readonly version: string
 }
 
 const etcdIsHealthy = (host: HostName): Check => ({ fact: 'ucp.etcd', host, is: { healthy: true } })
 
-/** UCP's etcd, which has lost its majority with the managers. */
+/** Rebuilds UCP's etcd as a single-member cluster after quorum loss. */
 export function etcd({ host, repository, version }: Databases, needs: readonly StepId[]): Step {
   return {
     ...plain,
@@ -36,7 +36,7 @@ export function etcd({ host, repository, version }: Databases, needs: readonly S
   }
 }
 
-/** UCP's auth store, then the engine once, so that all of UCP on the host finds what there is now. */
+/** Reduces UCP's auth store to one replica, then restarts Docker so that all UCP containers reconnect. */
 export function authStore(alone: Databases, needs: readonly StepId[]): Step {
   const { topology, ucp, host, repository, version } = alone
   return {
@@ -50,7 +50,7 @@ export function authStore(alone: Databases, needs: readonly StepId[]): Step {
     requires: [leads(host), etcdIsHealthy(host)],
     run: [
       { exec: authAlone(`${repository}/ucp-auth:${version}`, addressOf(host)), timeoutSeconds: 600 },
-      // Whether autolock is on nobody could tell before there was a leader again.
+      // Always try to unlock: without a leader, the autolock setting was unknown at planning time.
       {
         exec: unlocked({ argv: ['systemctl', 'restart', 'docker'] }, keyFrom(host)),
         timeoutSeconds: 420,

@@ -38,8 +38,8 @@ const WORKERS = 'UCP workers'
 const SETTINGS = 'UCP settings'
 
 /**
- * UCP from nothing, in this order: first manager; the other managers one by one, and meanwhile all workers; licence, scheduling switch. Each begins with
- * its own images there, whether others have theirs or not.
+ * Installs or upgrades UCP, joins the other managers one by one and the workers in parallel, then applies the licence
+ * and settings. Each host waits only for its own images.
  */
 export const converge: Play = ({ topology, facts: seen, after }) => {
   if (!topology.ucp) return []
@@ -59,11 +59,11 @@ export const converge: Play = ({ topology, facts: seen, after }) => {
   const steps: Step[] = [...struck, ...certificates]
   const before = [...certificates, ...struck.slice(-1)].map(step => step.id)
   const opening = before.length > 0 ? before : after
-  // Content trust refuses the new images: where the playbook wants it off, that comes before any hop.
+  // Content trust would reject the new images, so it is disabled before upgrading if the playbook says so.
   const way = wayOf(ucp, facts)
   const rises = way?.kind === 'hops' && way.versions.length > 0
   const trust = rises || climb ? trustOffSteps(ucp, first, facts, opening) : []
-  // Before an upgrade by turns that was done already.
+  // A combined engine, UCP and DTR upgrade already contains these steps.
   if (!climb) steps.push(...trust)
   const upgrades = upgrade(
     topology,
@@ -72,10 +72,10 @@ export const converge: Play = ({ topology, facts: seen, after }) => {
     first,
     trust.length > 0 && !climb ? trust.map(one => one.id) : opening,
   )
-  // Whoever strikes nodes off or upgrades has waited for all of them.
+  // Node removal and upgrade steps already wait for the images of all hosts.
   const images = (host: HostName): readonly StepId[] =>
     upgrades.length > 0 || struck.length > 0 ? [] : (fetched.of.get(host) ?? [])
-  // What runs in an older version is not installed again.
+  // An existing older UCP is upgraded instead of installed.
   const founding =
     upgrades.length > 0
       ? upgrades
@@ -88,7 +88,7 @@ export const converge: Play = ({ topology, facts: seen, after }) => {
     steps.push(join)
     last = join.id
   }
-  // One manager serves them, and the manual has the others left out where nobody wants them [docker/docs: ee/ucp/admin/install/index.md].
+  // Workers need only the first manager to join [docker/docs: ee/ucp/admin/install/index.md].
   const workers = ucp.workers.map(host => workerStep(topology, ucp, host, first, [founded, ...images(host)]))
   steps.push(...workers)
   const joined = [...(last === founded && workers.length > 0 ? [] : [last]), ...workers.map(step => step.id)]
@@ -104,7 +104,7 @@ export const converge: Play = ({ topology, facts: seen, after }) => {
       one => !done.has(one.id),
     ),
   )
-  // The registry's images may still be on their way to a host that comes into the cluster.
+  // DTR images may still be downloading while a host installs or joins UCP.
   const besideOthers = (step: Step): Step => {
     const beside = isJoin(step) || step.kind === 'ucp.install' ? fetched.beside.get(step.host) : undefined
     return beside ? { ...step, beside } : step
@@ -170,15 +170,15 @@ function installStep(
     requires: [
       engineRuns(topology.docker, host),
       { fact: 'docker.swarm', host, is: { worker: false } },
-      // An earlier run may still deploy, though nobody waits for it: it is waited for, and may do this step.
+      // Wait for an installation that an interrupted run may have left running; it may complete this step.
       { fact: 'ucp.deploying', host, is: { atWork: false }, withinSeconds: 900 },
       { fact: 'ucp.node', host, is: null },
-      // The name is the product's own lock: a container left over from a broken run must be looked at first.
+      // An installer container left by a failed run blocks the install and must be inspected first.
       { ...askBootstrapper(host), is: null },
     ],
     goal: managerChecks(ucp, host, host),
     run: [...license, bootstrap(installCommand(topology, ucp, host))],
-    // After its last line the agents still start; also the time an install in doubt gets to end by itself.
+    // UCP's agents are still starting when the installer exits.
     withinSeconds: 600,
     takes: { p50Seconds: 60, p90Seconds: 300 },
   }
@@ -237,9 +237,9 @@ function licenseStep(
     host,
     needs,
     requires: managerChecks(ucp, host, host).slice(-1),
-    // The name of what UCP keeps it under changes with a renewal; its end tells more.
+    // Prefer checking the expiry date, because an old licence would also pass the existence check.
     goal: [end !== undefined ? { ...askLicense(host), is: { expires: end } } : isLicensed(host)],
-    // The install brings it; only a UCP that was there before gets it over its API.
+    // A fresh install includes the licence. Only an existing UCP needs the API call.
     run:
       answerTo(askNode(host), facts) === null
         ? []

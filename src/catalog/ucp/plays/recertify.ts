@@ -10,7 +10,7 @@ import { certificatePut } from '../commands.ts'
 import { askOwnCertificate, backCommand, isInForce, keepCommand, restartCommand } from '../ownCertificate.ts'
 import { versionOn } from '../facts.ts'
 
-/** UCP runs on a manager of the playbook: its certificate is replaced then, not laid ready for an install. */
+/** True if UCP is installed on at least one of the playbook's managers. */
 export function stands(ucp: UcpSpec, facts: Facts): boolean {
   return ucp.managers.some(host => runsOn(facts, host))
 }
@@ -19,7 +19,7 @@ export function runsOn(facts: Facts, host: HostName): boolean {
   return versionOn(host, facts) !== undefined
 }
 
-/** Managers of a UCP that runs whose certificate is of another authority than the playbook's, as they were seen. */
+/** Returns the managers whose current CA certificate differs from the playbook's. */
 export function ofAnotherAuthority(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   const { certificates } = ucp
   if (!certificates) return []
@@ -30,9 +30,8 @@ export function ofAnotherAuthority(ucp: UcpSpec, facts: Facts): readonly HostNam
 }
 
 /**
- * The playbook's certificate in force on every manager of a UCP that runs, one manager after another, each out of the balancer meanwhile and
- * only while all are well. Managers that join get it from UCP itself; where one did not, the next plan says so.
- * Nothing where a registry trusts the authority of before: it has to be led over to the new one on the way (`dtr/plays/authority.ts`).
+ * Replaces the certificate on one manager at a time. Returns no steps if the CA changes and DTR is present:
+ * `dtr/plays/authority.ts` handles that case.
  */
 export function recertifySteps(
   topology: Topology,
@@ -51,7 +50,7 @@ export function recertifySteps(
   return steps
 }
 
-/** The playbook's certificate in force on one manager, while all are well. */
+/** Replaces the certificate on one manager, which is drained from the load balancer for the restart. */
 export function recertify(
   topology: Topology,
   ucp: UcpSpec,
@@ -72,7 +71,7 @@ export function recertify(
     timeoutSeconds: 60,
   })
   const renewed = [isInForce(ucp, certificates, host), isHealthy(ucp, host)]
-  // A manager that has the certificate is not restarted merely because somebody has drained it.
+  // Do not restart a manager that already has the certificate just because the manager is drained.
   const isDone = renewed.every(check => holds(check, facts))
   const goal = [...renewed, ...(isDone ? [] : isBackInService(topology, facts, host, ['ucp']))]
   const restart: readonly Op[] = [
@@ -107,7 +106,7 @@ export function recertify(
   }
 }
 
-/** Back to the certificate that facts saw in force; none where it was not seen. */
+/** Returns the rollback to the previous certificate, or undefined if that certificate was not seen in use. */
 function undoOf(
   ucp: UcpSpec,
   facts: Facts,

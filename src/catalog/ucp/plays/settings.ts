@@ -10,10 +10,10 @@ import { trustOf, trustSwitchedOff } from '../trust.ts'
 
 const SECTION = 'UCP settings'
 
-/** The key that DTR needs has a step of its own. */
+/** DTR requires this setting, so it is set by a separate step. */
 const OWN = 'scheduling_configuration.enable_admin_ucp_scheduling'
 
-/** The keys of UCP's configuration that the playbook names, one step each, one after another: each reads the document, sets its key, puts it back. */
+/** Returns one step per key in `ucp.config`. The steps run in sequence because each rewrites the whole document. */
 export function configSteps(
   ucp: UcpSpec,
   through: HostName,
@@ -47,7 +47,7 @@ export function configSteps(
   return steps
 }
 
-/** Content trust refuses new images: where the playbook wants it off, and it is on, that comes before any upgrade. */
+/** Returns the step that disables content trust before an upgrade, if the playbook turns content trust off. */
 export function trustOffSteps(
   ucp: UcpSpec,
   through: HostName,
@@ -61,9 +61,8 @@ export function trustOffSteps(
 }
 
 /**
- * Names that the certificate of a standing manager lacks, by the label that UCP reads.
- * A fresh UCP gets them at install, and a certificate of one's own is made elsewhere. One manager after another.
- * A manager that joins may know only the names of the install: it gets those too that others lack, or have by their label.
+ * Adds missing names (SANs) to the certificates that UCP generates, one manager at a time. Joining managers are
+ * included, because they may get only the names given at installation.
  */
 export function sanSteps(
   ucp: UcpSpec,
@@ -83,7 +82,6 @@ export function sanSteps(
   )
   const joins = (host: HostName): boolean => isLater && certificateOf(host) === null
   const short = ucp.managers.filter(host => lacksNames(host) || joins(host))
-  // The label is one list: what a person put there stays there.
   const steps: Step[] = []
   for (const host of short) {
     const last = steps.at(-1)

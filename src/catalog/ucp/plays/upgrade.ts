@@ -12,7 +12,7 @@ import { nodesSeen, otherVoters } from '../leavers.ts'
 import { trustIsOff } from '../trust.ts'
 import { versionOn } from '../facts.ts'
 
-/** The oldest version that runs on a node of the playbook; undefined when UCP was seen on none. */
+/** Returns the oldest UCP version on the playbook's nodes, or undefined if UCP is not installed. */
 export function runningVersion(ucp: UcpSpec, facts: Facts): string | undefined {
   return runningVersions(ucp, facts)[0]
 }
@@ -21,19 +21,18 @@ function runningVersions(ucp: UcpSpec, facts: Facts): readonly string[] {
   return [...ucp.managers, ...ucp.workers].flatMap(host => versionOn(host, facts) ?? []).sort(compareVersions)
 }
 
-/** From what runs to what is wanted; undefined when nothing runs. */
+/** Returns the upgrade path to the playbook's version, or undefined if UCP is not installed. */
 export function wayOf(ucp: UcpSpec, facts: Facts): UpgradePath | undefined {
   const seen = runningVersions(ucp, facts)
   const [from] = seen
   return from === undefined ? undefined : upgradePath(from, ucp.version, seen.at(-1))
 }
 
-/** Nodes that are there; newcomers join after it, in the new version. */
 function isPresent(facts: Facts, host: HostName): boolean {
   return versionOn(host, facts) !== undefined
 }
 
-/** Managers that the others list and whose engine was off: nobody can tell what they carry, and they vote as soon as it runs. */
+/** Returns the swarm's managers whose engine is stopped. Their UCP version is unknown. */
 function managersOff(topology: Topology, ucp: UcpSpec, facts: Facts): readonly HostName[] {
   const listed = nodesSeen(ucp, facts).map(node => node.hostname)
   return ucp.managers.filter(
@@ -41,7 +40,7 @@ function managersOff(topology: Topology, ucp: UcpSpec, facts: Facts): readonly H
   )
 }
 
-/** An upgrade takes one manager after another, so all must be well before it, those too that have just been started. */
+/** Waits until freshly started managers are healthy, because an upgrade takes managers down one by one. */
 function wellAgain(
   ucp: UcpSpec,
   through: HostName,
@@ -69,10 +68,8 @@ function wellAgain(
 }
 
 /**
- * From the version that runs to the one that is wanted, minor by minor, each hop one run of the new bootstrapper on a healthy manager: it
- * takes the managers one after another, then the workers, and may be run again after a failure. Where the playbook says so the workers are
- * held back and come in waves of their own, before the next hop. Managers cannot be rolled back.
- * @param part the hops of the same upgrade that are made by others
+ * Upgrades UCP one minor version at a time. With `workersAtOnce`, workers follow each version in batches. `part` counts
+ * the versions that other calls handle, for the numbering in step titles.
  */
 export function upgrade(
   topology: Topology,
@@ -86,7 +83,7 @@ export function upgrade(
   if (way?.kind !== 'hops') return []
   const off = way.versions.length === 0 ? [] : managersOff(topology, ucp, facts)
   const steps: Step[] = off.length === 0 ? [] : [wellAgain(ucp, through, off, after)]
-  // Managers that the playbook does not name vote too.
+  // Managers that the playbook does not name also count towards quorum.
   const voters = ucp.managers.length + otherVoters(topology, facts).length
   let from = runningVersion(ucp, facts) ?? ''
   let needs = steps.length === 0 ? after : steps.map(step => step.id)
@@ -109,7 +106,7 @@ export function upgrade(
   return steps
 }
 
-/** Workers in the order they come after the managers: of the playbook, hosts of replicas last. None when the bootstrapper takes them. */
+/** Splits the workers into upgrade batches, DTR hosts last. Empty if UCP upgrades the workers itself. */
 function wavesOf({ dtr }: Topology, ucp: UcpSpec, facts: Facts): readonly (readonly HostName[])[] {
   const size = workersAtOnce(ucp)
   if (size === undefined) return []
@@ -125,7 +122,7 @@ function reached(host: HostName, version: string): Check {
   return { fact: 'ucp.reached', host, args: { least: version }, is: { reached: true } }
 }
 
-/** One worker that was held back: its label goes, and its agents come in the new version. */
+/** Upgrades a held-back worker by removing its hold label. */
 function worker(
   ucp: UcpSpec,
   facts: Facts,
@@ -172,7 +169,7 @@ function hop(
   const isWaved = workersAtOnce(ucp) !== undefined
   const nodes = isWaved ? managers : [...managers, ...workers]
   const last = managers.at(-1)
-  // For nodes that the playbook does not name no step has fetched the images.
+  // Images were not pulled in advance on nodes that the playbook does not name.
   const named = [...ucp.managers, ...ucp.workers]
   const mayPull = nodesSeen(ucp, facts).some(({ hostname }) => !named.includes(hostname))
   return {
@@ -192,7 +189,7 @@ function hop(
       ]),
       ...workers.map(host => nodeIs(through, host, { state: 'ready' })),
     ],
-    // One manager at a time is without its databases. With fewer than three that interrupts, which no order could help.
+    // The upgrade stops one manager's databases at a time. With fewer than three managers an outage is unavoidable.
     during: voters < 3 || last === undefined ? [] : [databasesAreDown(last)],
     goal: [
       ...nodes.map(host => reached(host, version)),
