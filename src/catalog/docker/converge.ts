@@ -19,15 +19,15 @@ const UNIT = 'docker'
  * Installs, starts or upgrades Docker Engine on every host. Upgrades run one host at a time. If engine, UCP and DTR
  * must be upgraded alternately, that whole sequence runs first.
  */
-export const converge: Play = given => {
-  const climb = climbOf(given.topology, given.facts)
-  const taken = climb ? climbSteps(given.topology, climb, given.facts, given.after) : []
+export const converge: Play = initial => {
+  const climb = climbOf(initial.topology, initial.facts)
+  const combinedUpgradeSteps = climb ? climbSteps(initial.topology, climb, initial.facts, initial.after) : []
   const context = climb
-    ? { ...given, facts: climb.facts, after: taken.slice(-1).map(step => step.id) }
-    : given
+    ? { ...initial, facts: climb.facts, after: combinedUpgradeSteps.slice(-1).map(step => step.id) }
+    : initial
   const { topology, facts, after } = context
   const upgrades = new Map<HostName, Step>()
-  const due = outdated(topology, facts)
+  const outdatedHosts = outdated(topology, facts)
   // An engine that an earlier run upgraded must be started before the next engine is upgraded.
   const stopped = topology.docker.hosts.filter(host => {
     const engine = answerTo(askEngine(topology, host), facts)
@@ -35,8 +35,8 @@ export const converge: Play = given => {
   })
   let last = [...after, ...stopped.map(host => `docker.engine@${host}`)]
   // Skip hosts whose swarm is locked, failed or pending: a restart would hide the cause from the operator.
-  const halted = due.filter(host => haltedAs(facts, host))
-  for (const host of due.filter(one => !halted.includes(one))) {
+  const halted = outdatedHosts.filter(host => haltedAs(facts, host))
+  for (const host of outdatedHosts.filter(candidate => !halted.includes(candidate))) {
     const step = upgradeStep(topology, facts, host, last)
     if (!step) continue
     upgrades.set(host, step)
@@ -45,19 +45,19 @@ export const converge: Play = given => {
   const engines = present(context)
     .filter(({ host }) => !halted.includes(host))
     .map(step => upgrades.get(step.host) ?? step)
-  return [...taken, ...engines]
+  return [...combinedUpgradeSteps, ...engines]
 }
 
 /** Installs Docker Engine where it is missing and starts it elsewhere. Never upgrades. */
 export const present: Play = ({ topology, facts, after }) => {
   const { docker } = topology
   return docker.hosts.map(host => {
-    const seen = answerTo(askEngine(topology, host), facts)
+    const engineState = answerTo(askEngine(topology, host), facts)
     // An offline plan has no facts and assumes that no engine is installed.
-    const isMissing = seen === null || facts.size === 0
+    const isMissing = engineState === null || facts.size === 0
     return docker.install && isMissing
       ? installStep(host, topology, docker.install, after)
-      : startStep(host, docker, after, leavesUnlocked(topology, facts, host), seen?.running === false)
+      : startStep(host, docker, after, leavesUnlocked(topology, facts, host), engineState?.running === false)
   })
 }
 
@@ -72,11 +72,11 @@ function startStep(
   docker: DockerSpec,
   needs: readonly StepId[],
   unlocked: ReturnType<typeof leavesUnlocked>,
-  isOff: boolean,
+  isEngineStopped: boolean,
 ): Step {
   const isInstalled: Check = { ...askEngine({ docker }, host), is: { asWanted: true } }
   // This check accepts any answer. Its only purpose is to have the stopped engine's data folder read.
-  const diskIsRead: readonly Check[] = isOff ? [{ ...askAsleep(host), is: {} }] : []
+  const diskIsRead: readonly Check[] = isEngineStopped ? [{ ...askAsleep(host), is: {} }] : []
   const title = `Start Docker Engine on ${host}, also at boot`
   const step = service(
     { host, section: SECTION, needs },

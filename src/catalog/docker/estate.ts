@@ -125,9 +125,11 @@ export function engineVersion(estate: Estate, host: string): string | undefined 
 }
 
 export function engineIsUp(estate: Estate, host: string): boolean {
-  const on = estate.hosts[host]?.up === true
+  const isPoweredOn = estate.hosts[host]?.up === true
   return (
-    on && engineVersion(estate, host) !== undefined && osOf(estate, host).services['docker']?.active === true
+    isPoweredOn &&
+    engineVersion(estate, host) !== undefined &&
+    osOf(estate, host).services['docker']?.active === true
   )
 }
 
@@ -150,23 +152,23 @@ const LOCKED =
  * cannot attach to their overlay network and stay down (observed with engine 20.10).
  */
 export function engineStops(estate: Estate, host: string): void {
-  const own = nodeOf(estate, host)?.node
+  const ownNode = nodeOf(estate, host)?.node
   const locks = swarmOf(estate, host)?.swarm.unlockKey !== undefined
   const engine = engineState(estate, host)
-  if (locks && own?.role === 'manager') engine.halted ??= { state: 'locked', said: LOCKED }
-  if (own?.availability !== 'drain') return
-  for (const one of Object.values(engine.containers))
-    if ('com.docker.dtr.replica' in one.labels) one.exitCode ??= 128
+  if (locks && ownNode?.role === 'manager') engine.halted ??= { state: 'locked', said: LOCKED }
+  if (ownNode?.availability !== 'drain') return
+  for (const container of Object.values(engine.containers))
+    if ('com.docker.dtr.replica' in container.labels) container.exitCode ??= 128
 }
 
 export function nodeOf(
   estate: Estate,
   host: string,
 ): { readonly id: string; readonly node: TwinNode } | undefined {
-  const found = swarmOf(estate, host)
-  if (!found) return undefined
-  const id = peekEngine(estate, host).node ?? nodeId(found.id, osOf(estate, host).hostname)
-  const node = found.swarm.nodes[id]
+  const membership = swarmOf(estate, host)
+  if (!membership) return undefined
+  const id = peekEngine(estate, host).node ?? nodeId(membership.id, osOf(estate, host).hostname)
+  const node = membership.swarm.nodes[id]
   return node && { id, node }
 }
 
@@ -218,8 +220,8 @@ export function addNode(
   if (!swarm) throw new Error(`no swarm ${swarmId}`)
   // Node ids are never reused: a host that rejoins under its old name becomes a new node.
   let id = nodeId(swarmId, hostname)
-  for (let again = 2; swarm.nodes[id] || swarm.struck?.includes(id); again++)
-    id = nodeId(swarmId, `${hostname} ${again}`)
+  for (let attempt = 2; swarm.nodes[id] || swarm.struck?.includes(id); attempt++)
+    id = nodeId(swarmId, `${hostname} ${attempt}`)
   const state = engineState(estate, host)
   state.swarm = swarmId
   state.node = id
@@ -237,11 +239,11 @@ export function addNode(
 
 /** Returns all containers on a host, including those started by global swarm services. */
 export function containersOn(estate: Estate, host: string): { readonly [name: string]: TwinContainer } {
-  const own = peekEngine(estate, host).containers
+  const directContainers = peekEngine(estate, host).containers
   const member = nodeOf(estate, host)
   const swarm = swarmOf(estate, host)?.swarm
-  if (!member || !swarm) return own
-  const given = swarm.agents
+  if (!member || !swarm) return directContainers
+  const agentContainers = swarm.agents
     .filter(({ labelled }) => labelled === undefined || labelled.name in member.node.labels === labelled.is)
     .filter(
       agent =>
@@ -259,7 +261,7 @@ export function containersOn(estate: Estate, host: string): { readonly [name: st
       ]
     })
     .filter(([, container]) => container.startsMs <= estate.clockMs)
-  return { ...Object.fromEntries(given), ...own }
+  return { ...Object.fromEntries(agentContainers), ...directContainers }
 }
 
 export function containerOn(estate: Estate, host: string, name: string): TwinContainer | undefined {
@@ -278,10 +280,10 @@ const hashed = new Map<string, string>()
 
 /** Derives an id from a seed. Hashes are cached because the same few seeds recur. */
 function base36(seed: string, length: number): string {
-  let long = hashed.get(seed)
-  if (long === undefined) {
-    long = BigInt(`0x${createHash('sha512').update(seed).digest('hex')}`).toString(36)
-    hashed.set(seed, long)
+  let hash = hashed.get(seed)
+  if (hash === undefined) {
+    hash = BigInt(`0x${createHash('sha512').update(seed).digest('hex')}`).toString(36)
+    hashed.set(seed, hash)
   }
-  return long.slice(0, length)
+  return hash.slice(0, length)
 }

@@ -30,13 +30,13 @@ export const engine: Fact<Engine> = {
     const server = member(member(answer, 'Server'), 'Version')
     const client = member(member(answer, 'Client'), 'Version')
     const wanted = member(args, 'wanted')
-    const seen = (version: string, running: boolean): Engine => ({
+    const toEngine = (version: string, running: boolean): Engine => ({
       version,
       running,
       asWanted: typeof wanted === 'string' ? coversVersion(wanted, version.replace(/[+~].*$/, '')) : true,
     })
-    if (exit.code === 0 && typeof server === 'string' && server !== '') return seen(server, true)
-    if (isStopped(exit) && typeof client === 'string' && client !== '') return seen(client, false)
+    if (exit.code === 0 && typeof server === 'string' && server !== '') return toEngine(server, true)
+    if (isStopped(exit) && typeof client === 'string' && client !== '') return toEngine(client, false)
     return undefined
   },
 }
@@ -50,9 +50,9 @@ export const reached: Fact<{ readonly reached: boolean; readonly running: boolea
   scope: 'host',
   probe: args => engine.probe(args),
   parse(exit, args) {
-    const seen = engine.parse(exit, undefined)
-    if (!seen) return seen
-    const { running, version } = seen
+    const installed = engine.parse(exit, undefined)
+    if (!installed) return installed
+    const { running, version } = installed
     return { reached: atLeast(version.replace(/[+~].*$/, ''), textArg(args, 'least')), running }
   },
 }
@@ -64,8 +64,8 @@ export const otherEngine: Fact<{ readonly version: string }> = {
   scope: 'host',
   probe: args => engine.probe(args),
   parse(exit, args) {
-    const seen = engine.parse(exit, args)
-    return seen?.asWanted ? null : seen && { version: seen.version }
+    const installed = engine.parse(exit, args)
+    return installed?.asWanted ? null : installed && { version: installed.version }
   },
 }
 
@@ -93,15 +93,15 @@ export const containers: Fact<{ readonly [name: string]: Container }> = {
   parse(exit, args) {
     if (isMissing(exit, 'docker')) return {}
     if (exit.code !== 0) return undefined
-    const found: Record<string, Container> = {}
+    const byName: Record<string, Container> = {}
     for (const line of exit.stdout.split('\n').filter(text => text !== '')) {
       const [names, image, status, more] = line.split('|')
       if (!names || image === undefined || status === undefined || more !== undefined) return undefined
       // Legacy container links add further comma-separated names.
       const name = names.split(',')[0] ?? ''
-      if (name.startsWith(textArg(args, 'prefix'))) found[name] = { ...stateOf(status), image }
+      if (name.startsWith(textArg(args, 'prefix'))) byName[name] = { ...stateOf(status), image }
     }
-    return found
+    return byName
   },
 }
 
@@ -135,11 +135,11 @@ export const container: Fact<{
   }),
   parse(exit) {
     if (isMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
-    const seen = parseJson(exit.stdout)
-    const state = member(seen, 'state')
-    const image = member(seen, 'image')
+    const inspected = parseJson(exit.stdout)
+    const state = member(inspected, 'state')
+    const image = member(inspected, 'image')
     if (exit.code !== 0 || typeof state !== 'string' || typeof image !== 'string') return undefined
-    return { state, image, labels: objectOf(member(seen, 'labels')) }
+    return { state, image, labels: objectOf(member(inspected, 'labels')) }
   },
 }
 
@@ -155,11 +155,11 @@ export const volume: Fact<{
   probe: args => ({ argv: ['docker', 'volume', 'inspect', '--format', '{{json .}}', textArg(args, 'name')] }),
   parse(exit) {
     if (isMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
-    const seen = parseJson(exit.stdout)
-    const driver = member(seen, 'Driver')
-    const mountpoint = member(seen, 'Mountpoint')
+    const inspected = parseJson(exit.stdout)
+    const driver = member(inspected, 'Driver')
+    const mountpoint = member(inspected, 'Mountpoint')
     if (exit.code !== 0 || typeof driver !== 'string' || typeof mountpoint !== 'string') return undefined
-    const [options, labels] = [objectOf(member(seen, 'Options')), objectOf(member(seen, 'Labels'))]
+    const [options, labels] = [objectOf(member(inspected, 'Options')), objectOf(member(inspected, 'Labels'))]
     return { driver, mountpoint, options, labels }
   },
 }

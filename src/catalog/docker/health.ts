@@ -33,47 +33,53 @@ export function swarmVerdict(topology: Topology, facts: Facts): Verdict {
   if (managers.length === 0) return enginesVerdict(topology, facts)
   const section = sectionOf(topology)
   const engines = topology.docker.hosts.map(host => answerTo(askEngine(topology, host), facts))
-  const asked = managers.filter(host => swarmSays(facts, host, 'state') !== undefined)
-  const members = asked.filter(host => swarmSays(facts, host, 'manager') === true)
+  const responding = managers.filter(host => swarmSays(facts, host, 'state') !== undefined)
+  const members = responding.filter(host => swarmSays(facts, host, 'manager') === true)
   const halted = managers.filter(host => haltedAs(facts, host))
-  if (members.length === 0 && halted.length === 0) return asked.length === managers.length ? absent : untold
-  const [through] = leading(members, facts)
-  if (through === undefined && halted.length > 0) {
+  if (members.length === 0 && halted.length === 0)
+    return responding.length === managers.length ? absent : untold
+  const [primary] = leading(members, facts)
+  if (primary === undefined && halted.length > 0) {
     // A locked manager cannot see the leader, so locked managers alone do not prove that quorum is lost.
     const isLost = members.length > 0 || managers.length - halted.length <= managers.length / 2
     const recipe = `nothing is to be removed or founded anew: ${waysBack(facts, managers, section).join('; ')}`
     return { ...(isLost ? { state: 'lost', verdict: ['lost majority'] } : untold), recipe }
   }
-  if (through === undefined)
+  if (primary === undefined)
     return {
       state: 'lost',
       verdict: ['lost majority'],
       recipe: `the managers have no leader: bring engines of managers back; when they are gone for good, back up /var/lib/docker/swarm of ${members[0] ?? ''} and \`runbook recover ${section}-quorum-loss\`: the swarm${section === 'ucp' ? " and UCP's databases" : ''} anew from one manager, then the others`,
     }
-  const nodes = answerTo(askNodes(through), facts) ?? []
-  const back = waysBack(facts, [...managers, ...workers], section)
-  const bad = nodes.filter(node => seenAs(node) === 'down' && haltedAs(facts, node.hostname) === undefined)
-  const isTold = nodes.length > 0 && !nodes.some(node => seenAs(node) === 'unknown')
-  const even = nodes.filter(node => node.role === 'manager').length % 2 === 0 && nodes.length > 0
+  const nodes = answerTo(askNodes(primary), facts) ?? []
+  const recoveryAdvice = waysBack(facts, [...managers, ...workers], section)
+  const downNodes = nodes.filter(
+    node => seenAs(node) === 'down' && haltedAs(facts, node.hostname) === undefined,
+  )
+  const areStatesKnown = nodes.length > 0 && !nodes.some(node => seenAs(node) === 'unknown')
+  const isEvenCount = nodes.filter(node => node.role === 'manager').length % 2 === 0 && nodes.length > 0
   if (
-    bad.length === 0 &&
-    back.length === 0 &&
-    !even &&
+    downNodes.length === 0 &&
+    recoveryAdvice.length === 0 &&
+    !isEvenCount &&
     !engines.some(engine => engine === null || engine?.running === false)
   )
-    return isTold ? well : untold
-  const named = bad.map(node => node.hostname).join(', ')
-  const isDegraded = bad.length > 0 || back.length > 0 || !even
-  const others =
-    bad.length > 0
-      ? `bring back ${named}; what is gone for good goes by absent.nodes and apply, or by \`runbook recover ${section}-manager-loss\`${section === 'ucp' ? ' or dtr-node-loss' : ''}`
-      : even
+    return areStatesKnown ? well : untold
+  const downNames = downNodes.map(node => node.hostname).join(', ')
+  const isDegraded = downNodes.length > 0 || recoveryAdvice.length > 0 || !isEvenCount
+  const generalAdvice =
+    downNodes.length > 0
+      ? `bring back ${downNames}; what is gone for good goes by absent.nodes and apply, or by \`runbook recover ${section}-manager-loss\`${section === 'ucp' ? ' or dtr-node-loss' : ''}`
+      : isEvenCount
         ? 'an even number of managers tolerates no more than one fewer: add or take out one'
         : 'start the engines that do not run: apply does'
   return {
     state: 'degraded',
-    verdict: [...(isDegraded ? ['degraded'] : ['healthy']), ...(even ? ['even'] : [])],
-    recipe: [...back, ...(back.length > 0 && bad.length === 0 ? [] : [others])].join('; '),
+    verdict: [...(isDegraded ? ['degraded'] : ['healthy']), ...(isEvenCount ? ['even'] : [])],
+    recipe: [
+      ...recoveryAdvice,
+      ...(recoveryAdvice.length > 0 && downNodes.length === 0 ? [] : [generalAdvice]),
+    ].join('; '),
   }
 }
 

@@ -12,9 +12,9 @@ type Front = 'ucp' | 'dtr'
 /** Returns the load-balanced products (UCP, DTR) whose health check passes on the host. */
 export function findServedFronts(topology: Topology, facts: Facts, host: HostName): readonly Front[] {
   const { ucp, dtr } = topology
-  const replica = dtr?.replicas.find(one => one.host === host)
+  const replica = dtr?.replicas.find(replica => replica.host === host)
   const isPooled = (front: Front): boolean =>
-    pools(topology).some(pool => pool.product === front && pool.servers.some(one => one.host === host))
+    pools(topology).some(pool => pool.product === front && pool.servers.some(server => server.host === host))
   const fronts: readonly Front[] = [
     ...(ucp?.managers.includes(host) && holds(isHealthy(ucp, host), facts) ? (['ucp'] as const) : []),
     ...(replica && answerTo(askPing(replica), facts)?.code === 200 ? (['dtr'] as const) : []),
@@ -45,15 +45,18 @@ export function waitForPeers(
 ): readonly Op[] {
   const peers = topology.docker.hosts
     .filter(peer => peer !== host)
-    .map(peer => ({ peer, of: findServedFronts(topology, facts, peer).filter(one => fronts.includes(one)) }))
-  const checksOf = ({ peer, of }: (typeof peers)[number]) => isInService(topology, facts, peer, of)
-  const returns = peers
-    .filter(one => !checksOf(one).every(check => holds(check, facts)))
+    .map(peer => ({
+      peer,
+      of: findServedFronts(topology, facts, peer).filter(candidate => fronts.includes(candidate)),
+    }))
+  const peerChecks = ({ peer, of }: (typeof peers)[number]) => isInService(topology, facts, peer, of)
+  const enableOps = peers
+    .filter(candidate => !peerChecks(candidate).every(check => holds(check, facts)))
     .flatMap(({ peer, of }) =>
       topology.loadBalancer?.kind === 'external'
         ? enable(topology, peer)
         : putBack(topology, facts, peer, of),
     )
-  const checks = peers.flatMap(checksOf)
-  return checks.length === 0 ? [] : [...returns, { await: checks, withinSeconds: 120 }]
+  const checks = peers.flatMap(peerChecks)
+  return checks.length === 0 ? [] : [...enableOps, { await: checks, withinSeconds: 120 }]
 }

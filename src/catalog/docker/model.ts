@@ -24,14 +24,14 @@ const NO_DAEMON =
 
 /** Simulates the docker CLI and socket API. `docker run` is left to the UCP and DTR simulations. */
 export const model: Model = (line, host, estate, within) => {
-  const [program, ...words] = line.argv
-  if (program === 'sh' && words[2] === 'runbook-docker-unlocked') {
-    const ended = within?.({ argv: words.slice(3), env: line.env })
-    return ended && unlockedAfter(ended, line.stdin ?? '', host, estate)
+  const [program, ...args] = line.argv
+  if (program === 'sh' && args[2] === 'runbook-docker-unlocked') {
+    const result = within?.({ argv: args.slice(3), env: line.env })
+    return result && unlockedAfter(result, line.stdin ?? '', host, estate)
   }
-  if (program === 'sh' && words[2] === 'runbook-docker-asleep') return listDisk(estate, host)
-  if (program === 'sh' && words[2] === INSTALL_NAME) return fromFolder(words.slice(3), host, estate, within)
-  if (program === 'curl' && words.includes('--unix-socket')) {
+  if (program === 'sh' && args[2] === 'runbook-docker-asleep') return listDisk(estate, host)
+  if (program === 'sh' && args[2] === INSTALL_NAME) return fromFolder(args.slice(3), host, estate, within)
+  if (program === 'curl' && args.includes('--unix-socket')) {
     if (!osOf(estate, host).curl) return notFound('curl')
     if (!engineIsUp(estate, host))
       return exit(
@@ -39,36 +39,36 @@ export const model: Model = (line, host, estate, within) => {
         '',
         "curl: (7) Failed to connect to localhost port 80 after 0 ms: Couldn't connect to server\n",
       )
-    return swarmCommand(['api', new URL(words.at(-1) ?? '').pathname], line.stdin, host, estate)
+    return swarmCommand(['api', new URL(args.at(-1) ?? '').pathname], line.stdin, host, estate)
   }
-  if (program === 'sh' && words[0] === '-c' && words[2] === 'runbook-docker-members') {
+  if (program === 'sh' && args[0] === '-c' && args[2] === 'runbook-docker-members') {
     if (engineVersion(estate, host) === undefined) return notFound('docker')
     return engineIsUp(estate, host) ? memberLines(host, estate) : exit(1, '', NO_DAEMON)
   }
-  if (program === 'sh' && words[0] === '-c' && (words[2] ?? '').startsWith('runbook-docker-')) {
-    if (words[2] === 'runbook-docker-halt') return haltScript(host, estate)
+  if (program === 'sh' && args[0] === '-c' && (args[2] ?? '').startsWith('runbook-docker-')) {
+    if (args[2] === 'runbook-docker-halt') return haltScript(host, estate)
     if (engineVersion(estate, host) === undefined) return notFound('docker')
-    if (words[2] === 'runbook-docker-give-up-join') return giveUpJoin(host, estate)
+    if (args[2] === 'runbook-docker-give-up-join') return giveUpJoin(host, estate)
     return engineIsUp(estate, host)
-      ? refoundScript(words[2] ?? '', words.slice(3), host, estate)
+      ? refoundScript(args[2] ?? '', args.slice(3), host, estate)
       : exit(1, '', NO_DAEMON)
   }
   if (program !== 'docker') return undefined
   const version = engineVersion(estate, host)
   if (version === undefined) return notFound('docker')
   const up = engineIsUp(estate, host)
-  const verb = words[0] === 'container' && words[1] !== 'run' ? words.slice(1) : words
-  if (verb[0] === 'version') return versionText(version, up)
-  if (verb[0] === 'info')
+  const command = args[0] === 'container' && args[1] !== 'run' ? args.slice(1) : args
+  if (command[0] === 'version') return versionText(version, up)
+  if (command[0] === 'info')
     return up
       ? exit(0, `${JSON.stringify(swarmInfo(estate, host))}\n`)
       : exit(1, `${JSON.stringify(EMPTY_INFO)}\n`, NO_DAEMON)
-  if (!up) return exit(1, verb[0] === 'inspect' ? '[]\n' : '', NO_DAEMON)
-  if (verb[0] === 'ps') return list(estate, host, verb)
-  if (verb[0] === 'inspect') return inspect(estate, host, verb)
-  if (verb[0] === 'rm') return remove(estate, host, verb)
-  if (verb[0] === 'volume') return volumes(estate, host, verb.slice(1))
-  return swarmCommand(verb, line.stdin, host, estate)
+  if (!up) return exit(1, command[0] === 'inspect' ? '[]\n' : '', NO_DAEMON)
+  if (command[0] === 'ps') return list(estate, host, command)
+  if (command[0] === 'inspect') return inspect(estate, host, command)
+  if (command[0] === 'rm') return remove(estate, host, command)
+  if (command[0] === 'volume') return volumes(estate, host, command.slice(1))
+  return swarmCommand(command, line.stdin, host, estate)
 }
 
 /** Simulates the script that reads the data folder of a stopped engine. */
@@ -105,13 +105,15 @@ function fromFolder(
 }
 
 /** Unlocks the swarm once the wrapped command has finished, if the command left the swarm locked. */
-function unlockedAfter(ended: Exit | Pending, key: string, host: string, estate: Estate): Exit | Pending {
-  const open = (now: Estate, exit: Exit): Exit => {
+function unlockedAfter(result: Exit | Pending, key: string, host: string, estate: Estate): Exit | Pending {
+  const unlockIfLocked = (now: Estate, exit: Exit): Exit => {
     const isLocked = engineIsUp(now, host) && peekEngine(now, host).halted?.state === 'locked'
     const opened = isLocked && key.trim() !== '' ? unlock(key, host, now) : exit
     return opened.code === 0 ? exit : opened
   }
-  return 'finish' in ended ? { ...ended, finish: now => open(now, ended.finish(now)) } : open(estate, ended)
+  return 'finish' in result
+    ? { ...result, finish: now => unlockIfLocked(now, result.finish(now)) }
+    : unlockIfLocked(estate, result)
 }
 
 const EMPTY_INFO = {
@@ -157,12 +159,10 @@ export function statusText(container: TwinContainer, clockMs: number): string {
   return `${since} (${container.healthyMs <= clockMs ? 'healthy' : 'health: starting'})`
 }
 
-function list(estate: Estate, host: string, words: readonly string[]): Exit {
-  const all = words.includes('--all') || words.includes('-a')
-  const filters = words.flatMap((word, i) =>
-    word === '--filter' || word === '-f' ? [words[i + 1] ?? ''] : [],
-  )
-  const format = words[words.indexOf('--format') + 1] ?? '{{.Names}}'
+function list(estate: Estate, host: string, args: readonly string[]): Exit {
+  const all = args.includes('--all') || args.includes('-a')
+  const filters = args.flatMap((word, i) => (word === '--filter' || word === '-f' ? [args[i + 1] ?? ''] : []))
+  const format = args[args.indexOf('--format') + 1] ?? '{{.Names}}'
   const lines = Object.entries(containersOn(estate, host))
     .filter(([, container]) => all || container.exitCode === null)
     .filter(([name, container]) => filters.every(filter => passes(filter, name, container, estate.clockMs)))
@@ -187,11 +187,11 @@ function passes(filter: string, name: string, container: TwinContainer, clockMs:
   return true
 }
 
-function inspect(estate: Estate, host: string, words: readonly string[]): Exit {
-  const name = words.at(-1) ?? ''
+function inspect(estate: Estate, host: string, args: readonly string[]): Exit {
+  const name = args.at(-1) ?? ''
   const container = containersOn(estate, host)[name]
   if (!container) return exit(1, '\n', `Error: No such container: ${name}\n`)
-  const format = words[words.indexOf('--format') + 1] ?? ''
+  const format = args[args.indexOf('--format') + 1] ?? ''
   const status =
     container.exitCode !== null ? 'exited' : container.startsMs > estate.clockMs ? 'created' : 'running'
   const text = format
@@ -202,13 +202,13 @@ function inspect(estate: Estate, host: string, words: readonly string[]): Exit {
   return exit(0, `${text}\n`)
 }
 
-function remove(estate: Estate, host: string, words: readonly string[]): Exit {
-  const name = words.at(-1) ?? ''
+function remove(estate: Estate, host: string, args: readonly string[]): Exit {
+  const name = args.at(-1) ?? ''
   const { containers } = engineState(estate, host)
-  const found = containers[name]
-  if (!found) return exit(1, '', `Error: No such container: ${name}\n`)
-  const forced = words.some(word => /^(--force|-[a-z]*f[a-z]*)$/.test(word))
-  if (found.exitCode === null && !forced)
+  const existing = containers[name]
+  if (!existing) return exit(1, '', `Error: No such container: ${name}\n`)
+  const forced = args.some(word => /^(--force|-[a-z]*f[a-z]*)$/.test(word))
+  if (existing.exitCode === null && !forced)
     return exit(
       1,
       '',
@@ -218,28 +218,28 @@ function remove(estate: Estate, host: string, words: readonly string[]): Exit {
   return exit(0, `${name}\n`)
 }
 
-function volumes(estate: Estate, host: string, words: readonly string[]): Exit | undefined {
-  const name = words.at(-1) ?? ''
-  const found = peekEngine(estate, host).volumes[name]
-  if (words[0] === 'create') {
+function volumes(estate: Estate, host: string, args: readonly string[]): Exit | undefined {
+  const name = args.at(-1) ?? ''
+  const existing = peekEngine(estate, host).volumes[name]
+  if (args[0] === 'create') {
     engineState(estate, host).volumes[name] ??= { driver: 'local', options: {}, files: {} }
     return exit(0, `${name}\n`)
   }
-  if (words[0] === 'inspect') {
-    if (!found) return exit(1, '\n', `Error: No such volume: ${name}\n`)
-    const seen = {
+  if (args[0] === 'inspect') {
+    if (!existing) return exit(1, '\n', `Error: No such volume: ${name}\n`)
+    const inspected = {
       CreatedAt: '2024-01-01T00:00:00Z',
-      Driver: found.driver,
+      Driver: existing.driver,
       Labels: null,
       Mountpoint: `/var/lib/docker/volumes/${name}/_data`,
       Name: name,
-      Options: found.options,
+      Options: existing.options,
       Scope: 'local',
     }
-    return exit(0, `${JSON.stringify(seen)}\n`)
+    return exit(0, `${JSON.stringify(inspected)}\n`)
   }
-  if (words[0] === 'rm') {
-    if (!found) return exit(1, '', `Error: No such volume: ${name}\n`)
+  if (args[0] === 'rm') {
+    if (!existing) return exit(1, '', `Error: No such volume: ${name}\n`)
     Reflect.deleteProperty(engineState(estate, host).volumes, name)
     return exit(0, `${name}\n`)
   }

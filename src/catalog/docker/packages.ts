@@ -40,19 +40,19 @@ export function enginePackages(
   version: string,
   replaces = false,
 ): EnginePackages {
-  const own = bundle?.packages.filter(({ engine }) => engine === version) ?? []
-  if (own.length === 0)
+  const bundled = bundle?.packages.filter(({ engine }) => engine === version) ?? []
+  if (bundled.length === 0)
     return {
       send: [],
       source: sourceOps(install),
       install: installPackages(install.manager, install.packages, replaces),
     }
   const folder = `/var/lib/runbook/packages/engine-${version}`
-  const nameOf = (file: string): string => file.slice(file.lastIndexOf('/') + 1)
+  const baseName = (file: string): string => file.slice(file.lastIndexOf('/') + 1)
   return {
     source: [],
-    send: own.map(({ file, sha256, bytes }) => ({
-      ...{ send: file, sha256, bytes, to: `${folder}/${nameOf(file)}`, mode: '0644' },
+    send: bundled.map(({ file, sha256, bytes }) => ({
+      ...{ send: file, sha256, bytes, to: `${folder}/${baseName(file)}`, mode: '0644' },
       timeoutSeconds: 60 + Math.ceil(bytes / 500_000),
     })),
     install: [
@@ -60,7 +60,7 @@ export function enginePackages(
         exec: {
           argv: [
             ...['sh', '-c', INSTALL, INSTALL_NAME, install.manager, folder, replaces ? 'no' : 'yes'],
-            ...own.map(({ file, sha256 }) => `${sha256}  ${nameOf(file)}`),
+            ...bundled.map(({ file, sha256 }) => `${sha256}  ${baseName(file)}`),
           ],
         },
         timeoutSeconds: 1200,

@@ -20,24 +20,24 @@ export function askEngine({ docker }: Pick<Topology, 'docker'>, host: HostName) 
 
 /** Reports missing engines, wrong or mixed versions, and overlay networks at risk from an upgrade. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
-  const found: Finding[] = []
+  const collected: Finding[] = []
   const versions = new Map<string, HostName>()
   for (const host of topology.docker.hosts) {
-    const seen = answerTo(askEngine(topology, host), facts)
-    if (seen === null && !topology.docker.install) found.push(missing(host))
-    if (!seen) continue
-    const { version } = seen
+    const installed = answerTo(askEngine(topology, host), facts)
+    if (installed === null && !topology.docker.install) collected.push(missing(host))
+    if (!installed) continue
+    const { version } = installed
     // Engines that differ from the playbook's version are left out of the mixed-version check.
-    if (!seen.asWanted) {
-      found.push(...otherVersion(topology, host, version))
+    if (!installed.asWanted) {
+      collected.push(...otherVersion(topology, host, version))
       continue
     }
-    const [other] = [...versions].find(([seen]) => seen !== version) ?? []
-    if (other !== undefined) found.push(mixed(host, version, other, versions.get(other) ?? ''))
+    const [other] = [...versions].find(([installed]) => installed !== version) ?? []
+    if (other !== undefined) collected.push(mixed(host, version, other, versions.get(other) ?? ''))
     if (!versions.has(version)) versions.set(version, host)
   }
   return settle(topology, pages, [
-    ...found,
+    ...collected,
     ...otherPackage(topology, versions),
     ...tightNetworks(topology, facts),
   ])
@@ -45,19 +45,26 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
 
 /** Warns if new hosts would get another patch version than existing hosts, although both match `docker.version`. */
 function otherPackage({ docker }: Topology, versions: ReadonlyMap<string, HostName>): readonly Finding[] {
-  const engines = /^docker(?:-ee|-ce|\.io|-engine)?[=-](?:\d+:)?(\d+\.\d+\.\d+)/
-  const named = docker.install?.packages.flatMap(one => engines.exec(one)?.[1] ?? [])[0]
+  const enginePattern = /^docker(?:-ee|-ce|\.io|-engine)?[=-](?:\d+:)?(\d+\.\d+\.\d+)/
+  const packageVersion = docker.install?.packages.flatMap(
+    packageName => enginePattern.exec(packageName)?.[1] ?? [],
+  )[0]
   const [version = '', host = ''] = [...versions][0] ?? []
   // Mixed versions on existing hosts are already reported by another finding.
-  if (named === undefined || versions.size !== 1 || /^\d+\.\d+\.\d+/.exec(version)?.[0] === named) return []
+  if (
+    packageVersion === undefined ||
+    versions.size !== 1 ||
+    /^\d+\.\d+\.\d+/.exec(version)?.[0] === packageVersion
+  )
+    return []
   return [
     {
       code: 'RB0823',
       severity: 'warning',
-      message: `${host} has Docker Engine ${version}, and docker.install.packages would give ${named} to a new host`,
+      message: `${host} has Docker Engine ${version}, and docker.install.packages would give ${packageVersion} to a new host`,
       path: ['docker', 'version'],
       host,
-      help: `write docker.version: '${named}' to bring all hosts there, or name the package of ${version}`,
+      help: `write docker.version: '${packageVersion}' to bring all hosts there, or name the package of ${version}`,
     },
   ]
 }
@@ -106,8 +113,8 @@ export function haltedAs(facts: Facts, host: HostName): 'locked' | 'error' | 'pe
 /** True if the host's join timed out and the engine is still retrying. The engine refuses new joins meanwhile. */
 export function neverLetIn(facts: Facts, host: HostName): boolean {
   if (swarmSays(facts, host, 'state') !== 'pending' || swarmSays(facts, host, 'nodeId') !== null) return false
-  const lists = managersAtWork(facts)
-  return lists.length > 0 && !lists.some(nodes => isListed(nodes, facts, host))
+  const nodeLists = managersAtWork(facts)
+  return nodeLists.length > 0 && !nodeLists.some(nodes => isListed(nodes, facts, host))
 }
 
 function isListed(nodes: readonly Node[], facts: Facts, host: HostName): boolean {
@@ -149,13 +156,18 @@ export function waysBack(
  * own; such managers are excluded because the new cluster no longer lists them.
  */
 export function leading(managers: readonly HostName[], facts: Facts): readonly HostName[] {
-  const seen = managers.filter(host => swarmSays(facts, host, 'quorum') === true)
-  const lists = (host: HostName, other: HostName): boolean | undefined => {
+  const withQuorum = managers.filter(host => swarmSays(facts, host, 'quorum') === true)
+  const listsAsManager = (host: HostName, other: HostName): boolean | undefined => {
     const nodes = answerTo(askNodes(host), facts)
     const id = swarmSays(facts, other, 'nodeId')
     return nodes && id ? nodes.some(node => node.id === id && node.role === 'manager') : undefined
   }
-  return seen.filter(host => !seen.some(other => lists(other, host) === false && lists(host, other) === true))
+  return withQuorum.filter(
+    host =>
+      !withQuorum.some(
+        other => listsAsManager(other, host) === false && listsAsManager(host, other) === true,
+      ),
+  )
 }
 
 function missing(host: HostName): Finding {
@@ -175,7 +187,7 @@ function otherVersion({ docker }: Topology, host: HostName, version: string): re
   const help =
     move === 'upgrade'
       ? 'give docker.install a source for the newer version, or write the version that runs'
-      : 'write the version that is there: engines are not taken back'
+      : 'set docker.version to the installed version: Docker Engine cannot be downgraded'
   const message = `${host} has Docker Engine ${version}, the playbook wants ${docker.version}`
   return [{ code: 'RB0822', severity: 'error', message, path: ['docker', 'version'], host, help }]
 }
@@ -202,19 +214,19 @@ export const pages: readonly RulePage[] = [
   },
   {
     code: 'RB0822',
-    title: 'The engine runs another version than the playbook',
+    title: 'The installed Docker Engine version differs from the playbook',
     severity: 'error',
     why: 'An older engine is upgraded, host by host and drained first, if the playbook has a package source. A newer one stays, since downgrades are impossible.',
-    fix: 'Write the version that runs, or give docker.install a source for the newer one.',
+    fix: 'Set docker.version to the installed version, or add a package source for the newer version to docker.install.',
     sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
   },
   {
     code: 'RB0823',
-    title: 'Engines of different versions',
+    title: 'Hosts run different Docker Engine versions',
     severity: 'warning',
     acceptable: true,
     why: 'All nodes should run the same engine version.',
-    fix: 'Upgrade the older ones, or write the full version in docker.version.',
+    fix: 'Upgrade the older engines, or set docker.version to a full version number.',
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/index.md'],
   },
   {

@@ -77,9 +77,9 @@ export const raft: Fact<{ readonly eager: boolean }> = {
   scope: 'cluster',
   probe: () => swarm.probe(undefined),
   parse(exit) {
-    const seen = swarm.parse(exit, undefined)
-    if (seen === undefined) return undefined
-    if (!seen?.manager || !seen.quorum) return null
+    const parsed = swarm.parse(exit, undefined)
+    if (parsed === undefined) return undefined
+    if (!parsed?.manager || !parsed.quorum) return null
     const cluster = member(parseJson(exit.stdout), 'Cluster')
     const interval = member(member(member(cluster, 'Spec'), 'Raft'), 'SnapshotInterval')
     return typeof interval === 'number' ? { eager: interval <= 1 } : undefined
@@ -93,9 +93,9 @@ export const listed: Fact<{ readonly count: number }> = {
   scope: 'cluster',
   probe: () => nodes.probe(undefined),
   parse(exit, args) {
-    const seen = nodes.parse(exit, undefined)
+    const parsed = nodes.parse(exit, undefined)
     const wanted = new RegExp(textArg(args, 'pattern'))
-    return seen && { count: seen.filter(node => wanted.test(node.hostname)).length }
+    return parsed && { count: parsed.filter(node => wanted.test(node.hostname)).length }
   },
 }
 

@@ -21,14 +21,14 @@ const TAKES_MS = 20_000
 /** Simulates the quorum recovery and autolock scripts. Returns undefined for any other script. */
 export function refoundScript(
   name: string,
-  words: readonly string[],
+  args: readonly string[],
   host: string,
   estate: Estate,
 ): Exit | Pending | undefined {
   if (name === 'runbook-docker-refound') return refound(host, estate)
-  if (name === 'runbook-docker-forget') return forget(words[0] ?? '', host, estate)
+  if (name === 'runbook-docker-forget') return forget(args[0] ?? '', host, estate)
   if (name === 'runbook-docker-leave-old') return leaveOld(host, estate)
-  if (name === 'runbook-docker-autolock') return autolock(words[0] === 'true', host, estate)
+  if (name === 'runbook-docker-autolock') return autolock(args[0] === 'true', host, estate)
   return undefined
 }
 
@@ -40,15 +40,15 @@ export function haltScript(host: string, estate: Estate): Exit {
 }
 
 function refound(host: string, estate: Estate): Exit | Pending {
-  const own = nodeOf(estate, host)
-  if (own?.node.role !== 'manager')
+  const ownNode = nodeOf(estate, host)
+  if (ownNode?.node.role !== 'manager')
     return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
   return {
     tookMs: TAKES_MS,
     finish: now => {
-      const found = swarmOf(now, host)
-      if (!found) return exit(1, '', 'the swarm is gone\n')
-      if (!hasQuorum(now, found.swarm)) leaveOldBehind(now, host, found.id, found.swarm)
+      const membership = swarmOf(now, host)
+      if (!membership) return exit(1, '', 'the swarm is gone\n')
+      if (!hasQuorum(now, membership.swarm)) leaveOldBehind(now, host, membership.id, membership.swarm)
       return exit(0)
     },
   }
@@ -56,7 +56,7 @@ function refound(host: string, estate: Estate): Exit | Pending {
 
 /** Moves the abandoned managers into a separate swarm, where they can regain a quorum of their own. */
 function leaveOldBehind(estate: Estate, host: string, id: string, swarm: TwinSwarm): void {
-  const own = nodeOf(estate, host)?.id
+  const ownNode = nodeOf(estate, host)?.id
   const old = structuredClone(swarm)
   for (const [nodeId, node] of Object.entries(old.nodes))
     if (node.role !== 'manager') Reflect.deleteProperty(old.nodes, nodeId)
@@ -66,21 +66,22 @@ function leaveOldBehind(estate: Estate, host: string, id: string, swarm: TwinSwa
   for (const name of Object.keys(estate.hosts)) {
     const member = peekEngine(estate, name)
     const nodeId = member.node
-    if (member.swarm === id && nodeId !== undefined && nodeId !== own && old.nodes[nodeId])
+    if (member.swarm === id && nodeId !== undefined && nodeId !== ownNode && old.nodes[nodeId])
       engineState(estate, name).swarm = oldId
   }
   // In the new swarm, the abandoned managers remain listed as workers that are down.
   for (const [nodeId, node] of Object.entries(swarm.nodes))
-    if (nodeId !== own && node.role === 'manager') node.role = 'worker'
+    if (nodeId !== ownNode && node.role === 'manager') node.role = 'worker'
   const ucp = estate.shared['ucp'] as { swarm?: string; stale?: { etcd: boolean; auth: boolean } } | undefined
   if (ucp?.swarm === id) ucp.stale = { etcd: true, auth: true }
 }
 
 /** Simulates leaving a stale swarm. Prints a message only if the host stays because its swarm has a leader. */
 export function leaveOld(host: string, estate: Estate): Exit {
-  const found = swarmOf(estate, host)
-  const leads = found && nodeOf(estate, host)?.node.role === 'manager' && hasQuorum(estate, found.swarm)
-  if (leads === true)
+  const membership = swarmOf(estate, host)
+  const hasLeader =
+    membership && nodeOf(estate, host)?.node.role === 'manager' && hasQuorum(estate, membership.swarm)
+  if (hasLeader === true)
     return exit(0, 'this host is a manager of a swarm that has a leader: nothing is cleared\n')
   if (nodeOf(estate, host)) swarmCommand(['swarm', 'leave', '--force'], undefined, host, estate)
   const state = engineState(estate, host)
@@ -89,24 +90,24 @@ export function leaveOld(host: string, estate: Estate): Exit {
   return exit(0)
 }
 
-function autolock(on: boolean, host: string, estate: Estate): Exit {
-  const found = swarmOf(estate, host)
-  if (nodeOf(estate, host)?.node.role !== 'manager' || !found || !hasQuorum(estate, found.swarm))
+function autolock(enabled: boolean, host: string, estate: Estate): Exit {
+  const membership = swarmOf(estate, host)
+  if (nodeOf(estate, host)?.node.role !== 'manager' || !membership || !hasQuorum(estate, membership.swarm))
     return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
-  if (on)
-    found.swarm.unlockKey ??= `SWMKEY-1-${createHash('sha256').update(found.id).digest('base64').slice(0, 43)}`
-  else delete found.swarm.unlockKey
+  if (enabled)
+    membership.swarm.unlockKey ??= `SWMKEY-1-${createHash('sha256').update(membership.id).digest('base64').slice(0, 43)}`
+  else delete membership.swarm.unlockKey
   return exit(0)
 }
 
 function forget(name: string, host: string, estate: Estate): Exit {
-  const found = swarmOf(estate, host)
-  if (nodeOf(estate, host)?.node.role !== 'manager' || !found || !hasQuorum(estate, found.swarm))
+  const membership = swarmOf(estate, host)
+  if (nodeOf(estate, host)?.node.role !== 'manager' || !membership || !hasQuorum(estate, membership.swarm))
     return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
-  for (const [id, node] of Object.entries(found.swarm.nodes)) {
+  for (const [id, node] of Object.entries(membership.swarm.nodes)) {
     if (node.hostname !== name || (nodeIsUp(estate, node) && hostCalled(estate, name) !== undefined)) continue
-    Reflect.deleteProperty(found.swarm.nodes, id)
-    found.swarm.struck = [...(found.swarm.struck ?? []), id]
+    Reflect.deleteProperty(membership.swarm.nodes, id)
+    membership.swarm.struck = [...(membership.swarm.struck ?? []), id]
   }
   return exit(0)
 }

@@ -20,7 +20,7 @@ export const pages: readonly RulePage[] = [
     severity: 'error',
     title: 'Two hosts with the same name',
     why: 'Host names must be unique in a cluster. Case does not count, and m1 and m1.example.com are the same to people and tools.',
-    fix: 'Rename one of them, on the machine too.',
+    fix: 'Rename one of the two hosts, both in the playbook and on the machine.',
     sources: [
       'https://github.com/Mirantis/launchpad/blob/1ae2ea4057b1280fa00754a228cb539bc165687e/pkg/product/mke/phase/validate_hosts.go',
     ],
@@ -30,7 +30,7 @@ export const pages: readonly RulePage[] = [
     severity: 'warning',
     title: 'Short and full host names are mixed',
     why: 'Node names should be all short or all fully qualified, because tools look nodes up by the name that `docker node ls` shows.',
-    fix: 'Choose one form for all nodes.',
+    fix: 'Use either short or fully qualified names for all nodes.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md'],
   },
@@ -39,7 +39,7 @@ export const pages: readonly RulePage[] = [
     severity: 'warning',
     title: 'A node without a fixed address',
     why: 'UCP requires a static IP address for every node, and its installer announces an address, not a name.',
-    fix: 'Write the IP address.',
+    fix: 'Replace the DNS name in the address of the host with its IP address.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md',
@@ -50,13 +50,13 @@ export const pages: readonly RulePage[] = [
     code: 'RB0335',
     severity: 'error',
     title: 'Not a valid IPv4 address',
-    why: 'Each of the four numbers must be at most 255.',
-    fix: 'Correct the number.',
+    why: 'An IPv4 address consists of four numbers from 0 to 255.',
+    fix: 'Correct the IP address of the host in the playbook.',
   },
   {
     code: 'RB0406',
     severity: 'warning',
-    title: "The engine's package has another version than the playbook",
+    title: 'The Docker package version differs from docker.version',
     why: 'All nodes must have the same engine version, and this package would install another one.',
     fix: 'Make `docker.version` and the version in `docker.install.packages` match.',
     acceptable: true,
@@ -77,24 +77,31 @@ export function rules(topology: Topology): readonly Finding[] {
 
 function addresses(topology: Topology): readonly Finding[] {
   const { hosts, docker } = topology
-  const first = new Map<string, string>()
+  const hostByEndpoint = new Map<string, string>()
   return Object.values(hosts).flatMap(({ name, address, port }) => {
     const path = ['hosts', name, 'address']
     // Outside a swarm, hosts may share an address if their SSH ports differ.
-    const place = swarmIn(topology) === undefined ? `${address} ${String(port)}` : address
-    const before = first.get(place)
-    first.set(place, before ?? name)
-    if (before !== undefined)
+    const endpoint = swarmIn(topology) === undefined ? `${address} ${String(port)}` : address
+    const earlierHost = hostByEndpoint.get(endpoint)
+    hostByEndpoint.set(endpoint, earlierHost ?? name)
+    if (earlierHost !== undefined)
       return [
         find(
           'RB0331',
           path,
-          `'${name}' has the address of '${before}', ${address}`,
-          'give each its own, or delete one',
+          `'${name}' has the address of '${earlierHost}', ${address}`,
+          'give each host its own address, or delete the duplicate host',
         ),
       ]
     if (/^[\d.]+$/.test(address) && parseIpv4(address) === undefined)
-      return [find('RB0335', path, `${address} is no IP address`, 'four numbers from 0 to 255 with dots')]
+      return [
+        find(
+          'RB0335',
+          path,
+          `${address} is no IP address`,
+          'use four numbers from 0 to 255, separated by dots',
+        ),
+      ]
     const isFixed = parseIpv4(address) !== undefined || address.includes(':')
     if (!isFixed && docker.hosts.includes(name))
       return [
@@ -112,40 +119,41 @@ function addresses(topology: Topology): readonly Finding[] {
 function names({ hosts, docker }: Topology): readonly Finding[] {
   /** Host names seen so far, grouped by the part before the first dot. */
   const shorts = new Map<string, string[]>()
-  const doubles = Object.keys(hosts).flatMap(name => {
+  const duplicates = Object.keys(hosts).flatMap(name => {
     const isFull = name.includes('.')
     const short = name.toLowerCase().split('.')[0] ?? ''
     // Fully qualified names may share their first part: m1.east and m1.west are different machines.
-    const alike = shorts.get(short) ?? []
-    const rivals = alike.filter(
+    const sameShortName = shorts.get(short) ?? []
+    const conflicts = sameShortName.filter(
       other => !isFull || !other.includes('.') || other.toLowerCase() === name.toLowerCase(),
     )
-    alike.push(name)
-    shorts.set(short, alike)
-    return rivals.map(other =>
+    sameShortName.push(name)
+    shorts.set(short, sameShortName)
+    return conflicts.map(other =>
       find('RB0332', ['hosts', name], `'${name}' and '${other}' are the same name`, 'rename one of them'),
     )
   })
   const full = docker.hosts.filter(name => name.includes('.'))
-  const odd = full.length * 2 > docker.hosts.length ? docker.hosts.filter(name => !name.includes('.')) : full
-  const [example] = odd
-  if (example === undefined || odd.length === docker.hosts.length) return doubles
+  const minority =
+    full.length * 2 > docker.hosts.length ? docker.hosts.filter(name => !name.includes('.')) : full
+  const [example] = minority
+  if (example === undefined || minority.length === docker.hosts.length) return duplicates
   return [
-    ...doubles,
+    ...duplicates,
     find(
       'RB0333',
       ['hosts', example],
       `'${example}' is a ${example.includes('.') ? 'full' : 'short'} name, most nodes have the other kind`,
-      'use one kind for all',
+      'use either short or fully qualified names for all nodes',
     ),
   ]
 }
 
 function packages({ docker }: Topology): readonly Finding[] {
-  return (docker.install?.packages ?? []).flatMap((written, i) => {
+  return (docker.install?.packages ?? []).flatMap((packageName, i) => {
     const engine =
       /^(?:docker-ee|docker-ce|docker-engine|docker\.io|moby-engine)[=-](?:\d+:)?(\d[\w.]*)/.exec(
-        written,
+        packageName,
       )?.[1]
     if (engine === undefined || engine === docker.version || engine.startsWith(`${docker.version}.`))
       return []
@@ -154,7 +162,7 @@ function packages({ docker }: Topology): readonly Finding[] {
         'RB0406',
         ['docker', 'install', 'packages', i],
         `this installs ${engine}, and 'docker.version' is ${docker.version}`,
-        'make the two agree',
+        'use the same version in docker.version and docker.install.packages',
       ),
     ]
   })

@@ -12,10 +12,10 @@ import { outdated } from './upgrade.ts'
 
 export const sparePage: RulePage = {
   code: 'RB0824',
-  title: 'An engine upgrade would cost a group its majority',
+  title: 'An engine upgrade would make the swarm or the registry lose quorum',
   severity: 'error',
-  why: 'An engine upgrade takes everything on its host down for minutes. A member of the group is already down, and one more could be one too many: everything must be healthy before an upgrade.',
-  fix: 'Write the engine version that runs, apply until all members are healthy, then write the new version.',
+  why: 'An engine upgrade takes everything on its host down for minutes. Another cluster member is already down, so the cluster could lose its quorum. All members must be healthy before an upgrade.',
+  fix: 'Set docker.version to the installed version and apply until all members are healthy. Then set the new version.',
   sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
 }
 
@@ -26,18 +26,18 @@ interface Voter {
 
 /** Reports an engine upgrade that would cost the swarm or DTR its quorum because a member is already down. */
 export function spareFindings(topology: Topology, facts: Facts): readonly Finding[] {
-  const due = outdated(topology, facts)
-  if (due.length === 0) return []
-  const untold = untoldGroup(topology, facts, due)
-  if (untold)
+  const outdatedHosts = outdated(topology, facts)
+  if (outdatedHosts.length === 0) return []
+  const unknownGroup = untoldGroup(topology, facts, outdatedHosts)
+  if (unknownGroup)
     return [
       {
         code: sparePage.code,
         severity: sparePage.severity,
-        message: `${untold.host} cannot be spared for an engine upgrade: the ${untold.group} does not say who its members are, so it may have no majority`,
+        message: `${unknownGroup.host} cannot be spared for an engine upgrade: the ${unknownGroup.group} does not say who its members are, so it may have no majority`,
         path: ['docker', 'version'],
-        host: untold.host,
-        help: 'write the version that runs, apply until all are well, then write the new one',
+        host: unknownGroup.host,
+        help: 'set docker.version to the installed version, apply until all members are healthy, then set the new version',
       },
     ]
   const groups: readonly (readonly [string, readonly Voter[]])[] = [
@@ -45,19 +45,19 @@ export function spareFindings(topology: Topology, facts: Facts): readonly Findin
     ['swarm', managers(topology, facts)],
   ]
   return groups.flatMap(([name, voters]) => {
-    const up = voters.filter(one => one.isUp)
-    const down = voters.filter(one => !one.isUp)
+    const up = voters.filter(voter => voter.isUp)
+    const down = voters.filter(voter => !voter.isUp)
     const majority = Math.floor(voters.length / 2) + 1
-    const host = due.find(one => up.some(voter => voter.host === one))
+    const host = outdatedHosts.find(host => up.some(voter => voter.host === host))
     if (down.length === 0 || host === undefined || up.length - 1 >= majority) return []
     return [
       {
         code: sparePage.code,
         severity: sparePage.severity,
-        message: `${host} cannot be spared for an engine upgrade: ${up.length} of ${voters.length} members of the ${name} are up, ${down.map(one => one.host).join(', ')} not`,
+        message: `${host} cannot be spared for an engine upgrade: ${up.length} of ${voters.length} members of the ${name} are up, ${down.map(candidate => candidate.host).join(', ')} not`,
         path: ['docker', 'version'],
         host,
-        help: 'write the version that runs, apply until all are well, then write the new one',
+        help: 'set docker.version to the installed version, apply until all members are healthy, then set the new version',
       },
     ]
   })
@@ -67,20 +67,23 @@ export function spareFindings(topology: Topology, facts: Facts): readonly Findin
 function untoldGroup(
   topology: Topology,
   facts: Facts,
-  due: readonly HostName[],
+  outdatedHosts: readonly HostName[],
 ): { readonly group: string; readonly host: HostName } | undefined {
-  const managing = (swarmIn(topology)?.managers ?? []).filter(
+  const managerHosts = (swarmIn(topology)?.managers ?? []).filter(
     host => swarmSays(facts, host, 'manager') === true || haltedAs(facts, host),
   )
-  const leads = managing.some(host => swarmSays(facts, host, 'quorum') === true)
+  const hasLeader = managerHosts.some(host => swarmSays(facts, host, 'quorum') === true)
   const wanted = wantedOf(topology)
   const census = wanted && membersOf(wanted, facts)
-  const carrying =
+  const replicaHosts =
     census?.database === 'told'
       ? []
-      : (census?.carried ?? []).filter(one => one.containers > 0).map(one => one.host)
-  for (const [group, hosts] of [['swarm', leads ? [] : managing] as const, ['registry', carrying] as const]) {
-    const host = due.find(one => hosts.includes(one))
+      : (census?.carried ?? []).filter(candidate => candidate.containers > 0).map(candidate => candidate.host)
+  for (const [group, hosts] of [
+    ['swarm', hasLeader ? [] : managerHosts] as const,
+    ['registry', replicaHosts] as const,
+  ]) {
+    const host = outdatedHosts.find(host => hosts.includes(host))
     if (host !== undefined) return { group, host }
   }
   return undefined

@@ -49,27 +49,27 @@ export const swarm: Fact<Swarm> = {
   probe: () => ({ argv: ['docker', 'info', '--format', '{{json .Swarm}}'] }),
   parse(exit) {
     if (isMissing(exit, 'docker')) return OUTSIDE
-    const seen = parseJson(exit.stdout)
-    const state = asksInVain(seen) ? 'pending' : member(seen, 'LocalNodeState')
+    const info = parseJson(exit.stdout)
+    const state = asksInVain(info) ? 'pending' : member(info, 'LocalNodeState')
     // Without a running daemon, the client still prints the JSON structure, with empty values.
     if (exit.code !== 0 || typeof state !== 'string' || state === '') return undefined
     if (state === 'inactive') return OUTSIDE
-    const manager = member(seen, 'ControlAvailable') === true
-    const remote = asksInVain(seen) ? [] : member(seen, 'RemoteManagers')
+    const manager = member(info, 'ControlAvailable') === true
+    const remote = asksInVain(info) ? [] : member(info, 'RemoteManagers')
     const managers = Array.isArray(remote)
-      ? (remote as readonly Json[]).map(one => textOf(member(one, 'Addr'))).filter(addr => addr !== '')
+      ? (remote as readonly Json[]).map(entry => textOf(member(entry, 'Addr'))).filter(addr => addr !== '')
       : []
     return {
       state,
-      nodeId: textOrNull(member(seen, 'NodeID')),
-      nodeAddr: textOrNull(member(seen, 'NodeAddr')),
-      clusterId: textOrNull(member(member(seen, 'Cluster'), 'ID')),
+      nodeId: textOrNull(member(info, 'NodeID')),
+      nodeAddr: textOrNull(member(info, 'NodeAddr')),
+      clusterId: textOrNull(member(member(info, 'Cluster'), 'ID')),
       manager,
       worker: state === 'active' && !manager,
-      quorum: manager && textOrNull(member(seen, 'Error')) === null,
+      quorum: manager && textOrNull(member(info, 'Error')) === null,
       managers: managers.sort((a, b) => (a < b ? -1 : 1)),
-      ...(isAutolocked(seen) ? { autolock: true } : {}),
-      ...(state === 'locked' || state === 'error' ? { error: withoutClock(member(seen, 'Error')) } : {}),
+      ...(isAutolocked(info) ? { autolock: true } : {}),
+      ...(state === 'locked' || state === 'error' ? { error: withoutClock(member(info, 'Error')) } : {}),
     }
   },
 }
@@ -78,20 +78,20 @@ export const swarm: Fact<Swarm> = {
  * True if the host keeps trying to join but reaches no manager. Docker then alternates between "pending" and "error";
  * both are reported as pending so that a saved plan does not go stale.
  */
-function asksInVain(seen: Json | undefined): boolean {
-  if (textOrNull(member(seen, 'NodeID')) !== null || member(seen, 'ControlAvailable') === true) return false
-  const [state, error] = [member(seen, 'LocalNodeState'), textOrNull(member(seen, 'Error')) ?? '']
+function asksInVain(info: Json | undefined): boolean {
+  if (textOrNull(member(info, 'NodeID')) !== null || member(info, 'ControlAvailable') === true) return false
+  const [state, error] = [member(info, 'LocalNodeState'), textOrNull(member(info, 'Error')) ?? '']
   return state === 'pending' || (state === 'error' && /code = (DeadlineExceeded|Unavailable)/.test(error))
 }
 
-function isAutolocked(seen: Json | undefined): boolean {
-  const spec = member(member(seen, 'Cluster'), 'Spec')
+function isAutolocked(info: Json | undefined): boolean {
+  const spec = member(member(info, 'Cluster'), 'Spec')
   return member(member(spec, 'EncryptionConfig'), 'AutoLockManagers') === true
 }
 
 /** Flattens an error to one line and removes the current time, which would make every plan differ. */
-function withoutClock(said: Json | undefined): string | null {
-  const text = textOrNull(said)
+function withoutClock(error: Json | undefined): string | null {
+  const text = textOrNull(error)
   if (text === null) return null
   return text
     .replace(/,? and it is currently \w{3}, \d+ \w{3} \d{4} [\d:]+ \S+?(?=:|$)/, '')
@@ -124,14 +124,14 @@ export const node: Fact<Omit<Node, 'hostname'> & { readonly doubles: number }> =
     const list = listOf(exit)
     if (list === undefined || list === null) return list
     const wanted = member(args, 'id')
-    const same =
+    const matching =
       wanted === undefined
-        ? list.filter(one => one.hostname === textArg(args, 'name'))
-        : list.filter(one => one.id === wanted)
-    const best = same.find(one => seenAs(one) === 'up') ?? same[0]
+        ? list.filter(entry => entry.hostname === textArg(args, 'name'))
+        : list.filter(entry => entry.id === wanted)
+    const best = matching.find(entry => seenAs(entry) === 'up') ?? matching[0]
     if (!best) return null
     const { hostname: _, ...rest } = best
-    return { ...rest, doubles: same.length - 1 }
+    return { ...rest, doubles: matching.length - 1 }
   },
 }
 
@@ -140,8 +140,8 @@ function listOf(exit: Exit): readonly Node[] | null | undefined {
   if (exit.code !== 0) return undefined
   const list: Node[] = []
   for (const line of exit.stdout.split('\n').filter(text => text.trim() !== '')) {
-    const seen = objectOf(parseJson(line))
-    const { ID: id, Hostname: hostname, Status: state, ManagerStatus: status } = seen
+    const row = objectOf(parseJson(line))
+    const { ID: id, Hostname: hostname, Status: state, ManagerStatus: status } = row
     if (typeof id !== 'string' || typeof hostname !== 'string') return undefined
     if (typeof state !== 'string' || typeof status !== 'string' || id === '' || state === '') return undefined
     list.push({
@@ -149,7 +149,7 @@ function listOf(exit: Exit): readonly Node[] | null | undefined {
       hostname: hostname || id,
       role: status === '' ? 'worker' : 'manager',
       state: state.toLowerCase(),
-      availability: textOf(seen['Availability']).toLowerCase(),
+      availability: textOf(row['Availability']).toLowerCase(),
       reachability: status === '' ? null : status === 'Leader' ? 'reachable' : status.toLowerCase(),
       leader: status === 'Leader',
     })
@@ -186,8 +186,9 @@ export const config: Fact<{ readonly name: string }> = {
     if (isNoManager(exit)) return null
     if (exit.code !== 0) return undefined
     const name = textArg(args, 'name')
-    const isIt = (line: string): boolean => line.startsWith(name) && /^(-\d+)?$/.test(line.slice(name.length))
-    return exit.stdout.split('\n').some(isIt) ? { name } : null
+    const isVersionOfConfig = (line: string): boolean =>
+      line.startsWith(name) && /^(-\d+)?$/.test(line.slice(name.length))
+    return exit.stdout.split('\n').some(isVersionOfConfig) ? { name } : null
   },
 }
 
@@ -201,7 +202,7 @@ export const duty: Fact<{ readonly manager: boolean; readonly drained: boolean }
   parse(exit, args) {
     const list = listOf(exit)
     if (list === undefined || list === null) return list
-    const found = list.find(one => one.id === textArg(args, 'id'))
+    const found = list.find(entry => entry.id === textArg(args, 'id'))
     return {
       manager: found?.role === 'manager',
       drained: found === undefined || found.availability === 'drain',
@@ -292,16 +293,16 @@ export const members: Fact<readonly MemberNode[]> = {
     if (isNoManager(exit)) return null
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
-    const seen: MemberNode[] = []
+    const parsedNodes: MemberNode[] = []
     for (const line of lines) {
       const [id = '', hostname = '', role = '', address = '', raft = '', os, more] = line.split('|')
       if (id === '' || os === undefined || more !== undefined) return undefined
       const known = [address, raft.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1')].find(
-        one => one !== '' && one !== '0.0.0.0' && one !== '::' && !one.startsWith('127.'),
+        entry => entry !== '' && entry !== '0.0.0.0' && entry !== '::' && !entry.startsWith('127.'),
       )
-      seen.push({ id, hostname: hostname || id, role, address: known ?? null, os })
+      parsedNodes.push({ id, hostname: hostname || id, role, address: known ?? null, os })
     }
-    return seen.sort((a, b) => (a.hostname < b.hostname ? -1 : 1))
+    return parsedNodes.sort((a, b) => (a.hostname < b.hostname ? -1 : 1))
   },
 }
 

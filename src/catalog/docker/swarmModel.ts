@@ -25,8 +25,8 @@ const JOIN_TAKES_MS = 2_000
 
 /** Simulates the `Swarm` field of `docker info`. */
 export function swarmInfo(estate: Estate, host: string): object {
-  const found = swarmOf(estate, host)
-  const own = nodeOf(estate, host)
+  const membership = swarmOf(estate, host)
+  const ownNode = nodeOf(estate, host)
   const outside = {
     NodeID: '',
     NodeAddr: '',
@@ -36,28 +36,28 @@ export function swarmInfo(estate: Estate, host: string): object {
     RemoteManagers: null,
   }
   const { asks, startedAlone } = peekEngine(estate, host)
-  if (!found && asks !== undefined)
+  if (!membership && asks !== undefined)
     return {
       ...outside,
       NodeAddr: osOf(estate, host).address,
       LocalNodeState: 'pending',
       RemoteManagers: [{ NodeID: '', Addr: asks }],
     }
-  if (!found) return outside
+  if (!membership) return outside
   const { halted } = peekEngine(estate, host)
   // A locked or failed engine reports neither node id nor role [moby: daemon/cluster/noderunner.go].
   if (halted)
     return {
       ...outside,
-      ...(halted.state === 'pending' && { NodeID: own?.id ?? '' }),
+      ...(halted.state === 'pending' && { NodeID: ownNode?.id ?? '' }),
       NodeAddr: osOf(estate, host).address,
       LocalNodeState: halted.state,
       Error: halted.said,
     }
-  const { swarm, id } = found
+  const { swarm, id } = membership
   const managers = Object.entries(swarm.nodes).filter(([, node]) => node.role === 'manager')
   // A node that was removed while its engine was off keeps trying to reconnect and stays pending.
-  if (!own)
+  if (!ownNode)
     return {
       ...outside,
       NodeID: peekEngine(estate, host).node ?? '',
@@ -65,19 +65,19 @@ export function swarmInfo(estate: Estate, host: string): object {
       LocalNodeState: 'pending',
       RemoteManagers: managers.map(([nodeId, node]) => ({ NodeID: nodeId, Addr: `${node.addr}:2377` })),
     }
-  const seen = {
-    NodeID: own.id,
-    NodeAddr: own.node.addr,
+  const info = {
+    NodeID: ownNode.id,
+    NodeAddr: ownNode.node.addr,
     LocalNodeState: 'active',
-    ControlAvailable: own.node.role === 'manager',
+    ControlAvailable: ownNode.node.role === 'manager',
     Error: '',
     RemoteManagers: managers.map(([nodeId, node]) => ({ NodeID: nodeId, Addr: `${node.addr}:2377` })),
   }
-  if (own.node.role === 'worker') return seen
+  if (ownNode.node.role === 'worker') return info
   if (!hasQuorum(estate, swarm))
-    return { ...seen, Error: NO_LEADER, ...(startedAlone && { LocalNodeState: 'pending' }) }
+    return { ...info, Error: NO_LEADER, ...(startedAlone && { LocalNodeState: 'pending' }) }
   return {
-    ...seen,
+    ...info,
     Nodes: Object.keys(swarm.nodes).length,
     Managers: managers.length,
     Cluster: {
@@ -97,16 +97,16 @@ export function swarmInfo(estate: Estate, host: string): object {
 
 /** Simulates docker's swarm commands. Engine API calls are passed as `['api', path]`. */
 export function swarmCommand(
-  words: readonly string[],
+  args: readonly string[],
   stdin: string | undefined,
   host: string,
   estate: Estate,
 ): Exit | Pending | undefined {
-  const [noun, verb] = words
+  const [noun, verb] = args
   if (noun === 'api' && verb === '/swarm/init') return initBy(stdin ?? '', host, estate)
   if (noun === 'api') return verb === '/swarm/join' ? join(stdin ?? '', host, estate) : undefined
-  if (noun === 'swarm' && verb === 'leave') return leave(words, host, estate)
-  if (noun === 'swarm' && verb === 'init') return init(words, host, estate)
+  if (noun === 'swarm' && verb === 'leave') return leave(args, host, estate)
+  if (noun === 'swarm' && verb === 'init') return init(args, host, estate)
   if (noun === 'swarm' && verb === 'unlock') return unlock(stdin ?? '', host, estate)
   if (noun === 'network' && verb === 'ls')
     return exit(
@@ -123,7 +123,7 @@ export function swarmCommand(
       ? exit(1, '', 'no unlock key is set\n')
       : exit(0, `${swarm.unlockKey}\n`)
   if (noun === 'swarm' && verb === 'join-token') {
-    return exit(0, `${words.at(-1) === 'manager' ? swarm.tokens.manager : swarm.tokens.worker}\n`)
+    return exit(0, `${args.at(-1) === 'manager' ? swarm.tokens.manager : swarm.tokens.worker}\n`)
   }
   if (noun === 'config' && verb === 'ls')
     return exit(
@@ -135,30 +135,31 @@ export function swarmCommand(
   if (noun === 'service')
     return verb === 'ls' ? exit(0, (swarm.services ?? []).map(name => `${name}\n`).join('')) : undefined
   if (noun === 'node' && verb === 'ls') return exit(0, nodeLines(estate, swarm, host))
-  if (noun === 'node') return change(words, swarm, estate, nodeOf(estate, host)?.id)
+  if (noun === 'node') return change(args, swarm, estate, nodeOf(estate, host)?.id)
   return undefined
 }
 
 function notManager(host: string, estate: Estate): Exit | undefined {
-  const own = nodeOf(estate, host)
-  const found = swarmOf(estate, host)
+  const ownNode = nodeOf(estate, host)
+  const membership = swarmOf(estate, host)
   const { halted } = peekEngine(estate, host)
-  if (found && halted?.state === 'locked') return exit(1, '', `Error response from daemon: ${halted.said}\n`)
-  if (!own || !found || halted) {
+  if (membership && halted?.state === 'locked')
+    return exit(1, '', `Error response from daemon: ${halted.said}\n`)
+  if (!ownNode || !membership || halted) {
     return exit(
       1,
       '',
       'Error response from daemon: This node is not a swarm manager. Use "docker swarm init" or "docker swarm join" to connect this node to swarm and try again.\n',
     )
   }
-  if (own.node.role === 'worker') {
+  if (ownNode.node.role === 'worker') {
     return exit(
       1,
       '',
       "Error response from daemon: This node is not a swarm manager. Worker nodes can't be used to view or modify cluster state. Please run this command on a manager node or promote the current node to a manager.\n",
     )
   }
-  return hasQuorum(estate, found.swarm)
+  return hasQuorum(estate, membership.swarm)
     ? undefined
     : exit(1, '', `Error response from daemon: ${NO_LEADER}\n`)
 }
@@ -169,8 +170,8 @@ export function memberLines(host: string, estate: Estate): Exit {
   if (refused) return refused
   const lines = Object.entries(swarmOf(estate, host)?.swarm.nodes ?? {}).map(([id, node]) => {
     const isManager = node.role === 'manager'
-    const own = isManager && node.hostname === host ? '0.0.0.0' : node.addr
-    return `${id}|${node.hostname}|${node.role}|${own}|${isManager ? `${node.addr}:2377` : ''}|linux\n`
+    const ownNode = isManager && node.hostname === host ? '0.0.0.0' : node.addr
+    return `${id}|${node.hostname}|${node.role}|${ownNode}|${isManager ? `${node.addr}:2377` : ''}|linux\n`
   })
   return exit(0, `${lines.join('')}end\n`)
 }
@@ -210,16 +211,16 @@ function message(text: string): Exit {
   return exit(0, `${JSON.stringify({ message: text })}\n`)
 }
 
-function init(words: readonly string[], host: string, estate: Estate): Exit {
+function init(args: readonly string[], host: string, estate: Estate): Exit {
   if (swarmOf(estate, host))
     return exit(
       1,
       '',
       'Error response from daemon: This node is already part of a swarm. Use "docker swarm leave" to leave this swarm and join another one.\n',
     )
-  const [, given = ''] = /--advertise-addr[= ](\S+)/.exec(words.join(' ')) ?? []
+  const [, advertised = ''] = /--advertise-addr[= ](\S+)/.exec(args.join(' ')) ?? []
   // --advertise-addr may be an interface name instead of an address.
-  const [address = osOf(estate, host).address] = /^\d+(\.\d+){3}/.exec(given) ?? []
+  const [address = osOf(estate, host).address] = /^\d+(\.\d+){3}/.exec(advertised) ?? []
   startSwarm(estate, host, address)
   return exit(0, `Swarm initialized: current node (${nodeOf(estate, host)?.id ?? ''}) is now a manager.\n`)
 }
@@ -247,13 +248,15 @@ function initBy(body: string, host: string, estate: Estate): Exit {
 }
 
 function comesAs(availability: TwinNode['availability'] | undefined, host: string, estate: Estate): void {
-  const own = nodeOf(estate, host)?.node
-  if (own && availability !== undefined) own.availability = availability
+  const ownNode = nodeOf(estate, host)?.node
+  if (ownNode && availability !== undefined) ownNode.availability = availability
 }
 
 /** Returns the given IP address, or the host's address if an interface name or nothing was given. */
-function addressFrom(given: string | undefined, host: string, estate: Estate): string {
-  return given !== undefined && /^\d+(\.\d+){3}$|:/.test(given) ? given : osOf(estate, host).address
+function addressFrom(advertised: string | undefined, host: string, estate: Estate): string {
+  return advertised !== undefined && /^\d+(\.\d+){3}$|:/.test(advertised)
+    ? advertised
+    : osOf(estate, host).address
 }
 
 function join(body: string, host: string, estate: Estate): Exit | Pending {
@@ -306,10 +309,10 @@ function join(body: string, host: string, estate: Estate): Exit | Pending {
 
 /** Error texts are from docker/cli (cli/command/swarm/unlock.go) and moby (daemon/cluster/errors.go). */
 export function unlock(key: string, host: string, estate: Estate): Exit {
-  const found = swarmOf(estate, host)
-  if (!found) return exit(1, '', 'Error: This node is not part of a swarm\n')
+  const membership = swarmOf(estate, host)
+  if (!membership) return exit(1, '', 'Error: This node is not part of a swarm\n')
   if (peekEngine(estate, host).halted?.state !== 'locked') return exit(1, '', 'Error: swarm is not locked\n')
-  if (key.trim() !== found.swarm.unlockKey)
+  if (key.trim() !== membership.swarm.unlockKey)
     return exit(1, '', 'Error response from daemon: swarm could not be unlocked: invalid key provided\n')
   delete engineState(estate, host).halted
   return exit(0)
@@ -322,18 +325,18 @@ export function giveUpJoin(host: string, estate: Estate): Exit {
   return exit(0, 'Node left the swarm.\n')
 }
 
-function leave(words: readonly string[], host: string, estate: Estate): Exit {
+function leave(args: readonly string[], host: string, estate: Estate): Exit {
   if (!swarmOf(estate, host))
     return exit(1, '', 'Error response from daemon: This node is not part of a swarm\n')
-  const own = nodeOf(estate, host)
+  const ownNode = nodeOf(estate, host)
   const state = engineState(estate, host)
-  if (state.halted?.state === 'locked' && !words.includes('--force'))
+  if (state.halted?.state === 'locked' && !args.includes('--force'))
     return exit(
       1,
       '',
       'Error response from daemon: Swarm is encrypted and locked. Please unlock it first or use `--force` to ignore this message.\n',
     )
-  if (own?.node.role === 'manager' && !words.includes('--force')) {
+  if (ownNode?.node.role === 'manager' && !args.includes('--force')) {
     return exit(
       1,
       '',
@@ -350,33 +353,33 @@ function leave(words: readonly string[], host: string, estate: Estate): Exit {
 }
 
 function change(
-  words: readonly string[],
+  args: readonly string[],
   swarm: TwinSwarm,
   estate: Estate,
   self: string | undefined,
 ): Exit | undefined {
-  const last = words.at(-1) ?? ''
+  const last = args.at(-1) ?? ''
   const name = last === 'self' ? (self ?? last) : last
   const all = Object.entries(swarm.nodes)
   const exact = all.filter(([id]) => id === name)
   const matching = exact.length > 0 ? exact : all.filter(([, node]) => node.hostname === name)
-  const [found] = matching
-  if (!found) return exit(1, '', `Error: No such node: ${name}\n`)
+  const [match] = matching
+  if (!match) return exit(1, '', `Error: No such node: ${name}\n`)
   if (matching.length > 1)
     return exit(
       1,
       '',
       `Error response from daemon: node ${name} is ambiguous (${matching.length} matches found)\n`,
     )
-  const [id, node] = found
-  const managers = Object.values(swarm.nodes).filter(one => one.role === 'manager')
-  if (words[1] === 'inspect') return exit(0, `${JSON.stringify(node.labels)}\n`)
-  if (words[1] === 'ps') {
+  const [id, node] = match
+  const managers = Object.values(swarm.nodes).filter(candidate => candidate.role === 'manager')
+  if (args[1] === 'inspect') return exit(0, `${JSON.stringify(node.labels)}\n`)
+  if (args[1] === 'ps') {
     const ended = node.drainedMs !== undefined && estate.clockMs >= node.drainedMs + TASKS_END_AFTER_MS
     const state = ended ? 'Shutdown 2 seconds ago' : 'Running 3 hours ago'
     return exit(0, (node.tasks ?? []).map(task => `${task}|${state}\n`).join(''))
   }
-  if (words[1] === 'demote') {
+  if (args[1] === 'demote') {
     if (node.role === 'manager' && managers.length === 1) {
       return exit(
         1,
@@ -389,16 +392,16 @@ function change(
     node.demotedMs = estate.clockMs
     return exit(0, `Manager ${name} demoted in the swarm.\n`)
   }
-  if (words[1] === 'promote') {
+  if (args[1] === 'promote') {
     node.role = 'manager'
     delete node.demotedMs
     node.joinedMs = estate.clockMs
     return exit(0, `Node ${name} promoted to a manager in the swarm.\n`)
   }
-  if (words[1] === 'rm') {
+  if (args[1] === 'rm') {
     const host = hostCalled(estate, node.hostname)
     const member = host !== undefined && nodeOf(estate, host)?.id === id
-    if (member && nodeIsUp(estate, node) && !words.includes('--force')) {
+    if (member && nodeIsUp(estate, node) && !args.includes('--force')) {
       return exit(
         1,
         '',
@@ -409,20 +412,20 @@ function change(
     swarm.struck = [...(swarm.struck ?? []), id]
     return exit(0, `${name}\n`)
   }
-  if (words[1] === 'update') {
-    const at = words.indexOf('--availability')
+  if (args[1] === 'update') {
+    const at = args.indexOf('--availability')
     if (at > 0) {
-      node.availability = words[at + 1] as TwinNode['availability']
+      node.availability = args[at + 1] as TwinNode['availability']
       if (node.availability === 'drain') node.drainedMs ??= estate.clockMs
       else delete node.drainedMs
     }
-    words.forEach((word, i) => {
+    args.forEach((word, i) => {
       if (word !== '--label-add') return
-      const [key = '', value = ''] = (words[i + 1] ?? '').split('=')
+      const [key = '', value = ''] = (args[i + 1] ?? '').split('=')
       node.labels[key] = value
     })
-    const unlabel = words.indexOf('--label-rm')
-    if (unlabel > 0) Reflect.deleteProperty(node.labels, words[unlabel + 1] ?? '')
+    const unlabel = args.indexOf('--label-rm')
+    if (unlabel > 0) Reflect.deleteProperty(node.labels, args[unlabel + 1] ?? '')
     return exit(0, `${name}\n`)
   }
   return undefined

@@ -71,11 +71,11 @@ export function unlocked(command: Command, key: Value): Command {
 export function keyFor(topology: Topology, facts: Facts, host: HostName): Value | undefined {
   const spec = swarmIn(topology)
   if (!spec?.managers.includes(host)) return undefined
-  const atWork = leading(spec.managers, facts)
-  const holders = atWork.filter(one => swarmSays(facts, one, 'autolock') === true)
-  const through = holders.find(one => one !== host) ?? holders[0]
-  if (through !== undefined) return keyFrom(through)
-  return atWork.length === 0 && facts.size > 0 && spec.unlockKey
+  const withQuorum = leading(spec.managers, facts)
+  const holders = withQuorum.filter(manager => swarmSays(facts, manager, 'autolock') === true)
+  const source = holders.find(manager => manager !== host) ?? holders[0]
+  if (source !== undefined) return keyFrom(source)
+  return withQuorum.length === 0 && facts.size > 0 && spec.unlockKey
     ? { join: [spec.unlockKey, '\n'] }
     : undefined
 }

@@ -48,39 +48,39 @@ export function upgradeStep(
   if (!docker.install) return undefined
   const install = { ...docker.install, ...(stop && { packages: stop.packages }) }
   const version = stop?.version ?? docker.version
-  const runs: Check = stop
+  const versionCheck: Check = stop
     ? { ...ask(reached, host, { least: version }), is: { reached: true, running: true } }
     : engineRuns(docker, host)
   const packages = enginePackages(topology, install, version, true)
   const from = answerTo(askEngine(topology, host), facts)?.version ?? 'an older version'
   const id = swarmSays(facts, host, 'nodeId')
-  const others = (swarmIn(topology)?.managers ?? []).filter(one => one !== host)
-  const through = others.find(one => swarmSays(facts, one, 'quorum') === true) ?? host
+  const others = (swarmIn(topology)?.managers ?? []).filter(peer => peer !== host)
+  const primary = others.find(peer => swarmSays(facts, peer, 'quorum') === true) ?? host
   const isManager = swarmSays(facts, host, 'manager') === true
   const inSwarm = typeof id === 'string'
   // Look the node up by id, because two nodes can share a hostname.
   const node = (is: Check['is']): Check => ({
     fact: 'docker.node',
-    host: through,
+    host: primary,
     args: { id: id ?? null, name: host },
     is,
   })
-  const up: readonly Check[] = [
-    runs,
+  const upChecks: readonly Check[] = [
+    versionCheck,
     ...(inSwarm ? [node({ state: 'ready', ...(isManager ? { reachability: 'reachable' } : {}) })] : []),
   ]
-  const left = startLeftBehind(topology, facts, host)
-  const back = [...up, ...wellAgain(topology, facts, host)]
+  const restartOps = startLeftBehind(topology, facts, host)
+  const recoveredChecks = [...upChecks, ...wellAgain(topology, facts, host)]
   const update = (availability: string): Op => ({
     exec: { argv: ['docker', 'node', 'update', '--availability', availability, inSwarm ? id : host] },
     timeoutSeconds: 60,
-    ...(through === host ? {} : { on: through }),
+    ...(primary === host ? {} : { on: primary }),
   })
-  const out: readonly Op[] = inSwarm
+  const drainOps: readonly Op[] = inSwarm
     ? [
         update('drain'),
         {
-          await: [{ fact: 'docker.tasks', host: through, args: { id }, is: { running: 0 } }],
+          await: [{ fact: 'docker.tasks', host: primary, args: { id }, is: { running: 0 } }],
           withinSeconds: 900,
         },
         update('active'),
@@ -100,20 +100,20 @@ export function upgradeStep(
     needs,
     requires: [
       ...(inSwarm
-        ? [{ fact: 'docker.swarm', host: through, is: { state: 'active', manager: true, quorum: true } }]
+        ? [{ fact: 'docker.swarm', host: primary, is: { state: 'active', manager: true, quorum: true } }]
         : []),
       ...(inSwarm && isManager
         ? others
-            .filter(one => swarmSays(facts, one, 'manager') === true)
-            .map(one => ({ ...node({ role: 'manager', reachability: 'reachable' }), args: { name: one } }))
+            .filter(peer => swarmSays(facts, peer, 'manager') === true)
+            .map(peer => ({ ...node({ role: 'manager', reachability: 'reachable' }), args: { name: peer } }))
         : []),
       ...stillWell(topology, facts, host, isManager),
     ],
     during: duringOf(topology, host, isManager),
     goal: [
-      runs,
+      versionCheck,
       serviceRuns(host, 'docker'),
-      ...back.slice(1),
+      ...recoveredChecks.slice(1),
       ...(inSwarm ? [node({ availability })] : []),
       ...isBackInService(topology, facts, host, served),
     ],
@@ -121,14 +121,14 @@ export function upgradeStep(
       ...packages.send,
       ...waitForPeers(topology, facts, host, served),
       ...takeOut(topology, facts, host, fronts),
-      ...out,
+      ...drainOps,
       ...packages.source,
       // Installing the Debian packages also restarts the engine.
       ...unlocked(packages.install),
       { exec: { argv: ['systemctl', 'enable', 'docker'] }, timeoutSeconds: 60 },
       ...unlocked([{ exec: { argv: ['systemctl', 'restart', 'docker'] }, timeoutSeconds: 300 }]),
-      ...(left.length === 0 ? [] : [{ await: up, withinSeconds: 900 }, ...left]),
-      { await: back, withinSeconds: 900 },
+      ...(restartOps.length === 0 ? [] : [{ await: upChecks, withinSeconds: 900 }, ...restartOps]),
+      { await: recoveredChecks, withinSeconds: 900 },
       ...putBack(topology, facts, host, fronts),
       ...(inSwarm && availability !== 'active' ? [update(availability)] : []),
     ],
@@ -145,7 +145,7 @@ function frontsOf({ registry }: Topology): readonly ('ucp' | 'dtr' | 'registry')
 
 /** Describes the outage during an engine restart: the host drops out of the swarm, UCP and DTR quorums. */
 export function duringOf({ dtr, ucp }: Topology, host: HostName, isManager: boolean): readonly Check[] {
-  const replica = dtr?.replicas.find(one => one.host === host)
+  const replica = dtr?.replicas.find(candidate => candidate.host === host)
   return [
     ...(isManager ? [{ ...askSwarm(host), is: { quorum: false } }] : []),
     ...(isManager && ucp ? [databasesAreDown(host)] : []),

@@ -17,23 +17,23 @@ export function stillWell(
   isManager: boolean,
 ): readonly Check[] {
   const { ucp, dtr } = topology
-  const managers = isManager && ucp ? ucp.managers.filter(one => one !== host) : []
-  const beside = dtr?.replicas.some(one => one.host === host)
-    ? dtr.replicas.filter(one => one.host !== host)
+  const managers = isManager && ucp ? ucp.managers.filter(manager => manager !== host) : []
+  const peerReplicas = dtr?.replicas.some(replica => replica.host === host)
+    ? dtr.replicas.filter(replica => replica.host !== host)
     : []
   return [
-    ...managers.flatMap(one => (ucp ? [isHealthy(ucp, one), databasesRun(one)] : [])),
-    ...beside.flatMap(one => replicaIsWell(topology, facts, one)),
+    ...managers.flatMap(manager => (ucp ? [isHealthy(ucp, manager), databasesRun(manager)] : [])),
+    ...peerReplicas.flatMap(replica => replicaIsWell(topology, facts, replica)),
   ].filter(check => holds(check, facts))
 }
 
 /** Returns the host's health checks that passed at planning time and must pass again after the restart. */
 export function wellAgain(topology: Topology, facts: Facts, host: HostName): readonly Check[] {
-  const own = topology.dtr?.replicas.find(one => one.host === host)
+  const localReplica = topology.dtr?.replicas.find(replica => replica.host === host)
   const { ucp } = topology
   return [
     ...(ucp?.managers.includes(host) === true ? [isHealthy(ucp, host)] : []),
-    ...(own === undefined ? [] : replicaIsWell(topology, facts, own)),
+    ...(localReplica === undefined ? [] : replicaIsWell(topology, facts, localReplica)),
   ].filter(check => holds(check, facts))
 }
 
@@ -42,20 +42,28 @@ export function wellAgain(topology: Topology, facts: Facts, host: HostName): rea
  * overlay network and does not retry [moby/moby#32607].
  */
 export function startLeftBehind(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
-  const own = topology.dtr?.replicas.find(one => one.host === host)
-  if (!own || !replicaIsWell(topology, facts, own).some(check => holds(check, facts))) return []
-  return [{ exec: { argv: ['sh', '-c', startScript, 'runbook-dtr-start', own.id] }, timeoutSeconds: 300 }]
+  const localReplica = topology.dtr?.replicas.find(replica => replica.host === host)
+  if (!localReplica || !replicaIsWell(topology, facts, localReplica).some(check => holds(check, facts)))
+    return []
+  return [
+    { exec: { argv: ['sh', '-c', startScript, 'runbook-dtr-start', localReplica.id] }, timeoutSeconds: 300 },
+  ]
 }
 
 /** Checks that a DTR replica responds and that a second replica, if available, reports it as healthy. */
 function replicaIsWell(topology: Topology, facts: Facts, replica: ReplicaSpec): readonly Check[] {
   const wanted = wantedOf(topology)
   if (!wanted) return []
-  const answers = (one: ReplicaSpec): Check => ({ ...askReplicaPing(one), is: { code: 200, healthy: true } })
-  const others = wanted.dtr.replicas.filter(one => one !== replica && holds(answers(one), facts))
+  const pingCheck = (candidate: ReplicaSpec): Check => ({
+    ...askReplicaPing(candidate),
+    is: { code: 200, healthy: true },
+  })
+  const others = wanted.dtr.replicas.filter(
+    candidate => candidate !== replica && holds(pingCheck(candidate), facts),
+  )
   const witness = others[0] ?? replica
   return [
-    answers(replica),
+    pingCheck(replica),
     {
       ...askCluster(wanted, witness),
       is: { members: { [replica.id]: { ok: true, fresh: true, present: true } } },

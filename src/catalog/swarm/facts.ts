@@ -23,20 +23,20 @@ export const settings: Fact<{
   scope: 'cluster',
   probe: () => swarm.probe(undefined),
   parse(exit) {
-    const seen = swarm.parse(exit, undefined)
-    if (seen === undefined) return undefined
-    if (!seen?.manager || !seen.quorum) return null
+    const state = swarm.parse(exit, undefined)
+    if (state === undefined) return undefined
+    if (!state?.manager || !state.quorum) return null
     const cluster = member(parseJson(exit.stdout), 'Cluster')
     const pools = member(cluster, 'DefaultAddrPool')
-    const numberOf = (name: string, otherwise: number): number => {
+    const readNumber = (name: string, fallback: number): number => {
       const value = member(cluster, name)
-      return typeof value === 'number' && value > 0 ? value : otherwise
+      return typeof value === 'number' && value > 0 ? value : fallback
     }
     return {
       pools: Array.isArray(pools) ? (pools as readonly Json[]).map(textOf) : [],
-      subnetSize: numberOf('SubnetSize', defaults.subnetSize),
-      dataPathPort: numberOf('DataPathPort', defaults.dataPathPort),
-      autolock: seen.autolock === true,
+      subnetSize: readNumber('SubnetSize', defaults.subnetSize),
+      dataPathPort: readNumber('DataPathPort', defaults.dataPathPort),
+      autolock: state.autolock === true,
     }
   },
 }

@@ -20,7 +20,7 @@ export const pages: readonly RulePage[] = [
     severity: 'error',
     acceptable: true,
     why: 'Address ranges and the port for the traffic of containers are set when a swarm is started. No command changes them later.',
-    fix: 'Write what the swarm has, as the message says, or delete the key. Other settings need a new swarm: `runbook reset`, then apply, which ends everything that runs on this one.',
+    fix: 'Set the key to the current value shown in the message, or delete the key. Other settings need a new swarm: `runbook reset`, then apply, which stops all workloads of the current cluster.',
     sources: ['https://docs.docker.com/reference/cli/docker/swarm/init/'],
   },
 ]
@@ -39,7 +39,7 @@ export function asks(topology: Topology): readonly FactRef[] {
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   const { swarm } = topology
   if (!swarm) return []
-  const through = founder(swarm, facts)
+  const primary = founder(swarm, facts)
   const stranded = lastBridge(topology, swarm, facts)
   return settle(
     topology,
@@ -47,9 +47,9 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
     [
       ...haltedNodes(topology, facts),
       // Foreign swarms can only be detected when one of the playbook's managers is already a manager.
-      ...(stranded.length > 0 ? stranded : foreignSwarms(topology, swarm, through, facts)),
+      ...(stranded.length > 0 ? stranded : foreignSwarms(topology, swarm, primary, facts)),
       ...formerNames(swarm, facts),
-      ...namesakes(topology, swarm, through, facts),
+      ...namesakes(topology, swarm, primary, facts),
       ...otherAddresses(topology, swarm, facts),
       ...drained(topology, swarm, facts),
       ...newcomers(topology, swarm, facts),
@@ -59,24 +59,24 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
 }
 
 function otherSettings(swarm: SwarmSpec, facts: Facts): readonly Finding[] {
-  const through = founder(swarm, facts)
-  const seen = answerTo(askSettings(through), facts)
-  if (!seen) return []
-  const listed = (ranges: readonly string[]): string => `[${[...ranges].sort().join(', ')}]`
+  const primary = founder(swarm, facts)
+  const actual = answerTo(askSettings(primary), facts)
+  if (!actual) return []
+  const formatRanges = (ranges: readonly string[]): string => `[${[...ranges].sort().join(', ')}]`
   const { defaultAddrPool: pools, defaultAddrPoolMaskLength: length, dataPathPort: port } = swarm
   const settings = [
-    ['defaultAddrPool', listed(seen.pools), pools && listed(pools)],
-    ['defaultAddrPoolMaskLength', String(seen.subnetSize), length?.toString()],
-    ['dataPathPort', String(seen.dataPathPort), port?.toString()],
+    ['defaultAddrPool', formatRanges(actual.pools), pools && formatRanges(pools)],
+    ['defaultAddrPoolMaskLength', String(actual.subnetSize), length?.toString()],
+    ['dataPathPort', String(actual.dataPathPort), port?.toString()],
   ] as const
   return settings
-    .filter(([, now, wanted]) => wanted !== undefined && wanted !== now)
-    .map(([key, now, wanted = '']) => ({
+    .filter(([, current, wanted]) => wanted !== undefined && wanted !== current)
+    .map(([key, current, wanted = '']) => ({
       code: 'RB0813',
       severity: 'error',
-      message: `the swarm has ${key} ${now}, the playbook says ${wanted}`,
+      message: `the swarm has ${key} ${current}, the playbook says ${wanted}`,
       path: ['swarm', key],
-      host: through,
-      help: `write ${now}: it is set when a swarm is started, and never changed`,
+      host: primary,
+      help: `write ${current}: it is set when a swarm is started, and never changed`,
     }))
 }

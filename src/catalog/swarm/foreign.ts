@@ -11,67 +11,71 @@ import type { Node } from '../docker/nodeState.ts'
 
 /**
  * Reports hosts that belong to another swarm, and swarm nodes that the playbook does not name. The swarm of the manager
- * `through` is taken as the playbook's swarm.
+ * `primary` is taken as the playbook's swarm.
  */
 export function foreignSwarms(
   topology: Topology,
   spec: ClusterSpec,
-  through: HostName,
+  primary: HostName,
   facts: Facts,
 ): readonly Finding[] {
   const leaving = leavers(topology, facts).map(({ name }) => name)
-  const ours = [...spec.managers, ...spec.workers]
-  const home = swarmSays(facts, through, 'clusterId')
-  const nodes = answerTo(askNodes(through), facts) ?? undefined
+  const playbookHosts = [...spec.managers, ...spec.workers]
+  const ownClusterId = swarmSays(facts, primary, 'clusterId')
+  const nodes = answerTo(askNodes(primary), facts) ?? undefined
   // While the playbook's managers are locked or failed, its swarm cannot be told apart from a foreign swarm.
   const isWaiting =
-    swarmSays(facts, through, 'state') === 'inactive' && spec.managers.some(host => haltedAs(facts, host))
+    swarmSays(facts, primary, 'state') === 'inactive' && spec.managers.some(host => haltedAs(facts, host))
   if (isWaiting) return []
-  const inSwarm = ours.filter(
+  const inSwarm = playbookHosts.filter(
     host => swarmSays(facts, host, 'state') !== undefined && swarmSays(facts, host, 'state') !== 'inactive',
   )
   return [
     ...inSwarm
-      .filter(host => isForeign(host, through, home, nodes, facts))
-      .map(host => foreign(host, through, topology, facts)),
-    ...(nodes === undefined ? [] : strangers(topology, spec, [...ours, ...leaving], through, nodes, facts)),
+      .filter(host => isForeign(host, primary, ownClusterId, nodes, facts))
+      .map(host => foreign(host, primary, topology, facts)),
+    ...(nodes === undefined
+      ? []
+      : strangers(topology, spec, [...playbookHosts, ...leaving], primary, nodes, facts)),
   ]
 }
 
 function isForeign(
   host: HostName,
-  through: HostName,
-  home: string | null | undefined,
+  primary: HostName,
+  ownClusterId: string | null | undefined,
   nodes: readonly Node[] | undefined,
   facts: Facts,
 ): boolean {
-  if (host === through) return swarmSays(facts, host, 'worker') === true
+  if (host === primary) return swarmSays(facts, host, 'worker') === true
   // A locked or failed host does not report its swarm, so look for its hostname in the node list.
   if (haltedAs(facts, host)) return nodes !== undefined && !nodes.some(node => node.hostname === host)
   // The playbook's swarm does not exist yet, so any swarm on this host is foreign.
-  if (swarmSays(facts, through, 'state') === 'inactive') return true
+  if (swarmSays(facts, primary, 'state') === 'inactive') return true
   // Managers abandoned by `--force-new-cluster` keep the same cluster id, so the id cannot identify them.
   const isLeftBehind =
-    swarmSays(facts, host, 'quorum') === true && !leading([through, host], facts).includes(host)
+    swarmSays(facts, host, 'quorum') === true && !leading([primary, host], facts).includes(host)
   if (isLeftBehind) return true
-  const theirs = swarmSays(facts, host, 'clusterId')
-  if (home && theirs) return home !== theirs
+  const hostClusterId = swarmSays(facts, host, 'clusterId')
+  if (ownClusterId && hostClusterId) return ownClusterId !== hostClusterId
   const id = swarmSays(facts, host, 'nodeId')
   return nodes !== undefined && !!id && !nodes.some(node => node.id === id)
 }
 
-function foreign(host: HostName, through: HostName, topology: Topology, facts: Facts): Finding {
+function foreign(host: HostName, primary: HostName, topology: Topology, facts: Facts): Finding {
   const managers = swarmSays(facts, host, 'managers') ?? []
-  const ours = (swarmIn(topology)?.managers ?? []).map(one => `${topology.hosts[one]?.address ?? one}:2377`)
-  const isFormer = managers.some(one => ours.includes(one))
+  const managerAddresses = (swarmIn(topology)?.managers ?? []).map(
+    manager => `${topology.hosts[manager]?.address ?? manager}:2377`,
+  )
+  const isFormer = managers.some(manager => managerAddresses.includes(manager))
   // If the manager was rebuilt or wiped, this host may hold the last copy of the cluster's data.
-  const isAlone = swarmSays(facts, through, 'state') === 'inactive'
+  const isPrimaryOutsideSwarm = swarmSays(facts, primary, 'state') === 'inactive'
   const halted = haltedAs(facts, host)
-  if (isFormer && !isAlone && !halted)
+  if (isFormer && !isPrimaryOutsideSwarm && !halted)
     return {
       code: 'RB0840',
       severity: 'error',
-      message: `${host} believes in a place in the swarm of ${through} that it does not have any more`,
+      message: `${host} still claims a membership in the swarm of ${primary} that it does not have any more`,
       path: ['hosts', host],
       host,
       help: 'it was removed from the swarm while it was away: `runbook recover site-rejoin FILE` clears it and joins it again',
@@ -80,28 +84,28 @@ function foreign(host: HostName, through: HostName, topology: Topology, facts: F
     return {
       code: 'RB0840',
       severity: 'error',
-      message: `the swarm on ${host} is ${halted === 'locked' ? 'locked' : 'in error'}, and that of ${through} has no node ${host}: it is another one, or this one as it was before ${host} was struck off`,
+      message: `the swarm on ${host} is ${halted === 'locked' ? 'locked' : 'in error'}, and that of ${primary} has no node ${host}: it is another one, or this one as it was before ${host} was struck off`,
       path: ['hosts', host],
       host,
-      help: `find out whose it is, and leave it as it is until then; if nobody needs it any more: docker swarm leave --force on ${host}`,
+      help: `find out who owns that swarm before changing it; if it is no longer needed: docker swarm leave --force on ${host}`,
     }
   const where = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
   // Nodes may use other addresses than the playbook, so only the operator can identify this swarm.
-  if (isAlone)
+  if (isPrimaryOutsideSwarm)
     return {
       code: 'RB0840',
       severity: 'error',
-      message: `${host} is in a swarm${where}, and ${through} is in none`,
+      message: `${host} is in a swarm${where}, and ${primary} is in none`,
       path: ['hosts', host],
       host,
       help:
-        `where that is this cluster, and ${through} was built anew: \`runbook recover FILE\` names the recipe that keeps it, and nothing is to be cleared; ` +
-        `where nobody needs that swarm any more: docker swarm leave --force on ${host}`,
+        `where that is this cluster, and ${primary} was built anew: \`runbook recover FILE\` names the recipe that keeps it, and nothing is to be cleared; ` +
+        `if that swarm is no longer needed: docker swarm leave --force on ${host}`,
     }
   return {
     code: 'RB0840',
     severity: 'error',
-    message: `${host} belongs to another swarm${where}, not to that of ${through}`,
+    message: `${host} belongs to another swarm${where}, not to that of ${primary}`,
     path: ['hosts', host],
     host,
     help: `if that swarm is not needed any more: docker swarm leave --force on ${host}; else take ${host} out of this playbook`,
@@ -111,19 +115,19 @@ function foreign(host: HostName, through: HostName, topology: Topology, facts: F
 function strangers(
   topology: Topology,
   spec: ClusterSpec,
-  ours: readonly HostName[],
-  through: HostName,
+  playbookHosts: readonly HostName[],
+  primary: HostName,
   nodes: readonly Node[],
   facts: Facts,
 ): readonly Finding[] {
   const unknown = nodes
     .map(({ id, hostname: name }) => ({ id, name }))
-    .filter(({ name }) => !ours.includes(name) && !isKept(spec, name))
+    .filter(({ name }) => !playbookHosts.includes(name) && !isKept(spec, name))
   const section = sectionOf(topology)
-  const installed = section === 'swarm' || versionOn(through, facts) !== undefined
+  const installed = section === 'swarm' || versionOn(primary, facts) !== undefined
   // Installing UCP affects every node of the swarm, so unknown nodes are an error before the installation.
   const severity = installed ? 'warning' : 'error'
-  const common = { code: 'RB0846', severity, path: [section], host: through } as const
+  const common = { code: 'RB0846', severity, path: [section], host: primary } as const
   const namesOf = (named: boolean): string =>
     unknown
       .filter(({ id }) => couldBeNamed(spec, facts, id) === named)
@@ -136,7 +140,7 @@ function strangers(
       : [
           {
             ...common,
-            message: `the swarm of ${through} has nodes that the playbook does not name: ${linux}`,
+            message: `the swarm of ${primary} has nodes that the playbook does not name: ${linux}`,
             help: installed
               ? `add them to the playbook, or name them in ${section}.keepNodes where they stay as they are; what is to go: absent.nodes, or \`runbook apply FILE --prune\``
               : 'add them to the playbook, or start from hosts that are in no swarm: installing UCP installs it on all of these',
@@ -147,7 +151,7 @@ function strangers(
       : [
           {
             ...common,
-            message: `the swarm of ${through} has nodes that no playbook can name, as their system is not Linux or not known: ${others}`,
+            message: `the swarm of ${primary} has nodes that no playbook can name, as their system is not Linux or not known: ${others}`,
             help: `they stay, also with --prune; name them in ${section}.keepNodes: [${others}], or what is to go in absent.nodes`,
           },
         ]),

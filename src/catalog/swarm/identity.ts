@@ -14,19 +14,19 @@ export function formerNames(spec: ClusterSpec, facts: Facts): readonly Finding[]
   const nodes = nodesSeen(spec, facts)
   return [...spec.managers, ...spec.workers].flatMap((host): readonly Finding[] => {
     const id = swarmSays(facts, host, 'nodeId')
-    const node = nodes.find(one => one.id === id)
+    const node = nodes.find(candidate => candidate.id === id)
     if (node === undefined || node.hostname === host) return []
-    const former = node.hostname
+    const listedName = node.hostname
     // If the machine itself still has the old hostname, finding RB0803 reports the mismatch instead.
-    if (answerTo(askMachine(host), facts)?.hostname === former) return []
+    if (answerTo(askMachine(host), facts)?.hostname === listedName) return []
     return [
       {
         code: 'RB0837',
         severity: 'error',
-        message: `the swarm knows ${host} as ${former}`,
+        message: `the swarm knows ${host} as ${listedName}`,
         path: ['hosts', host],
         host,
-        help: `give it its name back: hostnamectl set-hostname ${former}, and call it ${former} here; or, where it may be spared, restart its engine, which then tells the new name`,
+        help: `give it its name back: hostnamectl set-hostname ${listedName}, and call it ${listedName} here; or, where it may be spared, restart its engine, which then tells the new name`,
       },
     ]
   })
@@ -39,22 +39,22 @@ export function formerNames(spec: ClusterSpec, facts: Facts): readonly Finding[]
 export function namesakes(
   topology: Topology,
   spec: ClusterSpec,
-  through: HostName,
+  primary: HostName,
   facts: Facts,
 ): readonly Finding[] {
-  const living = nodesSeen(spec, facts)
+  const liveNames = nodesSeen(spec, facts)
     .filter(node => seenAs(node) !== 'down')
     .map(node => node.hostname)
   return [...spec.managers, ...spec.workers]
-    .filter(host => swarmSays(facts, host, 'state') === 'inactive' && living.includes(host))
+    .filter(host => swarmSays(facts, host, 'state') === 'inactive' && liveNames.includes(host))
     .map(host => ({
       code: 'RB0828',
       severity: 'error',
-      message: `the swarm of ${through} has a living node ${host}, and the playbook's ${host} is in no swarm: they would be two machines`,
+      message: `the swarm of ${primary} has a living node ${host}, and the playbook's ${host} is in no swarm: they would be two machines`,
       path: ['hosts', host],
       host,
       help:
-        `see whether ${through} at ${topology.hosts[through]?.address ?? ''} is a host of another cluster, as in a playbook that was copied; ` +
+        `see whether ${primary} at ${topology.hosts[primary]?.address ?? ''} is a host of another cluster, as in a playbook that was copied; ` +
         `where ${host} was built anew or left the swarm just now, try again in a minute`,
     }))
 }
@@ -67,22 +67,24 @@ export function otherAddresses(topology: Topology, spec: ClusterSpec, facts: Fac
   const nodes = nodesSeen(spec, facts)
   return spec.managers.flatMap((host): readonly Finding[] => {
     const address = hosts[host]?.address ?? ''
-    const now = swarmSays(facts, host, 'nodeAddr') ?? ''
-    const isTold = swarmSays(facts, host, 'manager') === true && isAddress(now) && now !== '0.0.0.0'
-    if (!isTold || !isAddress(address) || plainAddress(now) === plainAddress(address)) return []
-    const node = nodes.find(one => one.id === swarmSays(facts, host, 'nodeId'))
+    const advertised = swarmSays(facts, host, 'nodeAddr') ?? ''
+    const isAddressKnown =
+      swarmSays(facts, host, 'manager') === true && isAddress(advertised) && advertised !== '0.0.0.0'
+    if (!isAddressKnown || !isAddress(address) || plainAddress(advertised) === plainAddress(address))
+      return []
+    const node = nodes.find(candidate => candidate.id === swarmSays(facts, host, 'nodeId'))
     const isReached = node?.reachability === 'reachable'
     return [
       {
         code: 'RB0826',
         severity: isReached ? 'warning' : 'error',
-        message: `the swarm knows the manager ${host} as ${now}, the playbook as ${address}`,
+        message: `the swarm knows the manager ${host} as ${advertised}, the playbook as ${address}`,
         path: ['hosts', host, 'address'],
         host,
         help:
           spec.managers.length === 1
-            ? `keep ${now} on the host: the only manager cannot leave and join again`
-            : `if ${host} keeps ${now} too, accept RB0826; else move it from ${sectionOf(topology)}.managers to absent.nodes, apply, move it back and apply again: it then joins as ${address}`,
+            ? `keep ${advertised} on the host: the only manager cannot leave and join again`
+            : `if ${host} keeps ${advertised} too, accept RB0826; else move it from ${sectionOf(topology)}.managers to absent.nodes, apply, move it back and apply again: it then joins as ${address}`,
       },
     ]
   })

@@ -19,10 +19,10 @@ export const swarm: Product = {
   quorums: () => [],
   healthy: ({ swarm: spec }) => {
     if (!spec) return []
-    const through = founder(spec, new Map())
+    const primary = founder(spec, new Map())
     return [
-      ...spec.managers.flatMap(host => isManager(host, through)),
-      ...spec.workers.flatMap(host => isWorker(host, through)),
+      ...spec.managers.flatMap(host => isManager(host, primary)),
+      ...spec.workers.flatMap(host => isWorker(host, primary)),
     ]
   },
   status,

@@ -12,8 +12,8 @@ import { type ClusterSpec, sectionOf } from './swarmIn.ts'
  * voter before it is up, so a failed join would lose the quorum permanently.
  */
 export function newcomers(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
-  const struck = leavers(topology, facts).flatMap(({ alive, id }) => (alive ? [] : [id]))
-  const voters = nodesSeen(spec, facts).filter(node => node.role === 'manager' && !struck.includes(node.id))
+  const deadIds = leavers(topology, facts).flatMap(({ alive, id }) => (alive ? [] : [id]))
+  const voters = nodesSeen(spec, facts).filter(node => node.role === 'manager' && !deadIds.includes(node.id))
   const names = voters.map(node => node.hostname)
   const joining = spec.managers.find(host => !names.includes(host) && haltedAs(facts, host) === undefined)
   if (joining === undefined) return []
@@ -22,19 +22,19 @@ export function newcomers(topology: Topology, spec: ClusterSpec, facts: Facts): 
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
     answerTo(askEngine(topology, name), facts) !== undefined &&
     haltedAs(facts, name) === undefined
-  const those = (as: ReturnType<typeof seenAs>): readonly HostName[] =>
+  const managersInState = (state: ReturnType<typeof seenAs>): readonly HostName[] =>
     voters
-      .filter(node => seenAs(node) === as)
+      .filter(node => seenAs(node) === state)
       .map(node => node.hostname)
       .filter(name => !comesBack(name))
-  const [down, untold] = [those('down'), those('unknown')]
-  const up = voters.length - down.length - untold.length
+  const [down, unknown] = [managersInState('down'), managersInState('unknown')]
+  const up = voters.length - down.length - unknown.length
   const needed = Math.floor((voters.length + 1) / 2) + 1
-  if (down.length + untold.length === 0 || up >= needed) return []
-  const why = [
+  if (down.length + unknown.length === 0 || up >= needed) return []
+  const reason = [
     ...(down.length > 0 ? [`${down.join(', ')} ${down.length === 1 ? 'is' : 'are'} down`] : []),
-    ...(untold.length > 0
-      ? [`nobody can tell whether ${untold.join(', ')} ${untold.length === 1 ? 'is' : 'are'} up`]
+    ...(unknown.length > 0
+      ? [`nobody can tell whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} up`]
       : []),
   ].join(' and ')
   const gone = down.filter(name => haltedAs(facts, name) === undefined)
@@ -43,15 +43,15 @@ export function newcomers(topology: Topology, spec: ClusterSpec, facts: Facts): 
     {
       code: 'RB0827',
       severity: 'error',
-      message: `${joining} is to join as a manager while ${why}: until it is up, ${up} of ${voters.length + 1} managers would be there, and ${needed} are needed`,
+      message: `${joining} is to join as a manager while ${reason}: until it is up, ${up} of ${voters.length + 1} managers would be there, and ${needed} are needed`,
       path: [sectionOf(topology), 'managers'],
       host: joining,
       help: [
         ...waysBack(facts, down, sectionOf(topology)),
-        ...(untold.length > 0 ? ['the managers can tell within a minute: try again then'] : []),
+        ...(unknown.length > 0 ? ['the node states should be known within a minute: try again then'] : []),
         ...(gone.length > 0
           ? [
-              `bring ${listed} back first; where that is impossible, write 'absent: {nodes: [${listed}]}': ${joining} then joins when the dead are struck off`,
+              `bring ${listed} back first; where that is impossible, write 'absent: {nodes: [${listed}]}': ${joining} then joins after the dead managers are removed`,
             ]
           : []),
       ].join('; '),

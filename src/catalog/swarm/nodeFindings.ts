@@ -18,7 +18,7 @@ export function haltedNodes(topology: Topology, facts: Facts): readonly Finding[
     const halted = haltedAs(facts, host)
     if (halted === undefined || (listed.length > 0 && !listed.includes(host))) return []
     const error = swarmSays(facts, host, 'error')
-    const said = error ? `: ${error}` : ''
+    const errorSuffix = error ? `: ${error}` : ''
     const common = { severity: 'error', path: ['hosts', host], host } as const
     if (halted === 'pending')
       return [
@@ -34,14 +34,14 @@ export function haltedNodes(topology: Topology, facts: Facts): readonly Finding[
         ? {
             ...common,
             code: 'RB0810',
-            message: `the swarm on ${host} is locked${said}`,
+            message: `the swarm on ${host} is locked${errorSuffix}`,
             help: `runbook recover ${sectionOf(topology)}-locked FILE, or on ${host}: docker swarm unlock`,
           }
         : {
             ...common,
             code: 'RB0811',
-            message: `the swarm on ${host} is in error${said}`,
-            help: `on ${host}: journalctl -u docker; when the cause is mended: systemctl restart docker`,
+            message: `the swarm on ${host} is in error${errorSuffix}`,
+            help: `on ${host}: journalctl -u docker; after fixing the cause: systemctl restart docker`,
           },
     ]
   })
@@ -51,8 +51,8 @@ export function haltedNodes(topology: Topology, facts: Facts): readonly Finding[
 export function lastBridge(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
   if (spec.managers.some(host => swarmSays(facts, host, 'manager') === true || haltedAs(facts, host)))
     return []
-  const leads = (host: HostName): boolean => swarmSays(facts, host, 'quorum') === true
-  const demoted = topology.swarm?.workers.filter(leads) ?? []
+  const hasQuorum = (host: HostName): boolean => swarmSays(facts, host, 'quorum') === true
+  const demoted = topology.swarm?.workers.filter(hasQuorum) ?? []
   if (demoted.length > 0)
     return [
       {
@@ -63,26 +63,26 @@ export function lastBridge(topology: Topology, spec: ClusterSpec, facts: Facts):
         help: `keep ${demoted[0] ?? 'one of them'} among swarm.managers, apply, then name it in swarm.workers`,
       },
     ]
-  const standing = (topology.absent?.nodes ?? []).filter(leads)
-  if (standing.length === 0) return []
+  const absentManagers = (topology.absent?.nodes ?? []).filter(hasQuorum)
+  if (absentManagers.length === 0) return []
   return [
     {
       code: 'RB0848',
       severity: 'error',
-      message: `${standing.join(', ')} shall go, and no manager of the playbook is in the swarm yet`,
+      message: `${absentManagers.join(', ')} shall go, and no manager of the playbook is in the swarm yet`,
       path: ['absent', 'nodes'],
-      help: `keep ${standing[0] ?? 'one of them'} among ${sectionOf(topology)}.managers until the new managers have joined, then name it in absent.nodes`,
+      help: `keep ${absentManagers[0] ?? 'one of them'} among ${sectionOf(topology)}.managers until the new managers have joined, then name it in absent.nodes`,
     },
   ]
 }
 
 /** Warns about drained nodes, which an interrupted upgrade can leave behind. */
 export function drained(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
-  const ours = new Set([...spec.managers, ...spec.workers])
+  const playbookHosts = new Set([...spec.managers, ...spec.workers])
   return nodesSeen(spec, facts).flatMap((node): readonly Finding[] => {
     const host = node.hostname
-    const isMeant = topology.swarm?.nodes?.[host]?.availability !== undefined
-    if (!ours.has(host) || node.availability !== 'drain' || isMeant) return []
+    const isIntended = topology.swarm?.nodes?.[host]?.availability !== undefined
+    if (!playbookHosts.has(host) || node.availability !== 'drain' || isIntended) return []
     return [
       {
         code: 'RB0831',
@@ -90,7 +90,7 @@ export function drained(topology: Topology, spec: ClusterSpec, facts: Facts): re
         message: `${host} is drained: it takes no tasks`,
         path: [sectionOf(topology)],
         host,
-        help: `if nobody means it so: docker node update --availability active ${node.id}`,
+        help: `if the drain is not intended, run: docker node update --availability active ${node.id}`,
       },
     ]
   })

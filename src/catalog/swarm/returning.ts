@@ -19,24 +19,24 @@ export function returning(
   step: Step,
   topology: Topology,
   spec: ClusterSpec,
-  through: HostName,
+  primary: HostName,
   facts: Facts,
 ): Step {
   if (!isJoin(step) && ![...founding, ...settings].includes(step.kind)) return step
   const { host } = step
-  const part = answerTo(askNode(host), facts)
-  const hasItsPart = part === undefined || !('version' in spec) || part?.version === spec.version
+  const ucpNode = answerTo(askNode(host), facts)
+  const hasWantedUcp = ucpNode === undefined || !('version' in spec) || ucpNode?.version === spec.version
   const state = swarmSays(facts, host, 'state')
-  const isOff = answerTo(askEngine(topology, host), facts)?.running === false
-  const listed = answerTo(ask(node, through, { name: host }), facts)
+  const isEngineStopped = answerTo(askEngine(topology, host), facts)?.running === false
+  const listed = answerTo(ask(node, primary, { name: host }), facts)
   const mayBelong = settings.includes(step.kind)
-    ? isOff
+    ? isEngineStopped
     : listed !== null &&
       (state === 'active' ||
         // A restarted node stays pending until the swarm has a leader.
         (state === 'pending' && swarmSays(facts, host, 'nodeId')) ||
-        (state === undefined && isOff))
-  if (!hasItsPart || !mayBelong) return step
+        (state === undefined && isEngineStopped))
+  if (!hasWantedUcp || !mayBelong) return step
   const hosts = [...new Set([host, ...spec.managers])].sort()
   return { ...step, mayFollow: { checks: step.goal, hosts } }
 }

@@ -9,8 +9,8 @@ export const sizingPages: readonly RulePage[] = [
     code: 'RB0321',
     severity: 'error',
     title: 'An even number of managers',
-    why: 'A swarm works while more than half of its managers do. Two tolerate no loss and are worse than one; four tolerate one loss, as three do.',
-    fix: 'Use 1, 3, 5 or 7.',
+    why: 'A swarm works while more than half of its managers do. Two managers survive no failure, and four managers survive only one, the same as three.',
+    fix: 'Use 1, 3, 5 or 7 managers.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/index.md',
@@ -22,7 +22,7 @@ export const sizingPages: readonly RulePage[] = [
     severity: 'warning',
     title: 'More managers than are useful',
     why: 'Every manager takes part in every write. Five is the most that is recommended; seven is possible.',
-    fix: 'Use 5, or 7 if three may fail at once.',
+    fix: 'Use 5 managers, or 7 if the swarm must survive three simultaneous failures.',
     acceptable: true,
     sources: ['https://docs.docker.com/engine/swarm/admin_guide/'],
   },
@@ -30,8 +30,8 @@ export const sizingPages: readonly RulePage[] = [
     code: 'RB0324',
     severity: 'note',
     title: 'Only one manager',
-    why: 'If it is lost, the cluster cannot be changed until it is restored from a backup.',
-    fix: 'Three managers tolerate the loss of one.',
+    why: 'If the only manager is lost, the cluster cannot be changed until it is restored from a backup.',
+    fix: 'Use three managers, so that the cluster survives the loss of one.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/disaster-recovery.md'],
   },
   {
@@ -87,13 +87,13 @@ export function managerSites(
   path: Finding['path'],
   managers: readonly HostName[],
 ): readonly Finding[] {
-  const deadly = deadlySite(topology, managers)
-  if (deadly === undefined) return []
+  const majoritySite = deadlySite(topology, managers)
+  if (majoritySite === undefined) return []
   return [
     find(
       'RB0326',
       path,
-      `${deadly.count} of ${managers.length} managers stand in site '${deadly.site}': the majority goes with it`,
+      `${majoritySite.count} of ${managers.length} managers stand in site '${majoritySite.site}': the majority goes with it`,
       'move managers to other sites',
     ),
   ]

@@ -9,9 +9,9 @@ import { founder } from '../ucp/cluster.ts'
 
 export function status({ swarm }: Topology, facts: Facts): readonly StatusRow[] {
   if (!swarm) return []
-  const through = founder(swarm, facts)
+  const primary = founder(swarm, facts)
   const rowOf = (item: string) => (host: HostName) =>
-    nodeRow(item, host, through, facts, swarm.nodes?.[host]?.availability)
+    nodeRow(item, host, primary, facts, swarm.nodes?.[host]?.availability)
   return [
     ...swarm.managers.map(rowOf('Swarm manager')).map(row => withoutLeader(row, facts)),
     ...swarm.workers.map(rowOf('Swarm worker')),
@@ -21,8 +21,9 @@ export function status({ swarm }: Topology, facts: Facts): readonly StatusRow[] 
 /** Marks a manager that sees no leader as degraded. */
 function withoutLeader(row: StatusRow, facts: Facts): StatusRow {
   const { host = '' } = row
-  const isAlone = swarmSays(facts, host, 'manager') === true && swarmSays(facts, host, 'quorum') === false
-  return isAlone && haltedAs(facts, host) === undefined
+  const isLeaderless =
+    swarmSays(facts, host, 'manager') === true && swarmSays(facts, host, 'quorum') === false
+  return isLeaderless && haltedAs(facts, host) === undefined
     ? { ...row, state: 'degraded', detail: 'sees no leader' }
     : row
 }
@@ -41,24 +42,24 @@ export function heardOf<Answer extends Json>(
   return haltedAs(facts, question.host) ? undefined : answerTo(question, facts)
 }
 
-/** Returns the status row of a node as listed by the manager `through`. */
+/** Returns the status row of a node as listed by the manager `primary`. */
 export function nodeRow(
   item: string,
   host: HostName,
-  through: HostName,
+  primary: HostName,
   facts: Facts,
   wanted: NodeSpec['availability'] = 'active',
 ): StatusRow {
   const halted = haltedAs(facts, host)
   if (halted) return { item, host, state: 'degraded', detail: haltedText[halted] }
-  const list = heardOf(askNodes(through), facts)
-  const same = list?.filter(node => node.hostname === host) ?? []
-  const seen = same.find(node => seenAs(node) === 'up') ?? same[0]
+  const list = heardOf(askNodes(primary), facts)
+  const matching = list?.filter(node => node.hostname === host) ?? []
+  const listed = matching.find(node => seenAs(node) === 'up') ?? matching[0]
   if (list === undefined) return { item, host, state: 'unknown', detail: 'could not be told' }
-  if (!seen) return { item, host, state: 'absent', detail: 'not in the swarm' }
-  if (seenAs(seen) === 'unknown')
+  if (!listed) return { item, host, state: 'absent', detail: 'not in the swarm' }
+  if (seenAs(listed) === 'unknown')
     return { item, host, state: 'unknown', detail: 'the managers cannot tell yet' }
-  const { state, availability } = seen
+  const { state, availability } = listed
   if (state !== 'ready') return { item, host, state: 'degraded', detail: state }
   return {
     item,

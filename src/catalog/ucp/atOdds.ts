@@ -13,13 +13,13 @@ import { isAnother, leavers, nodesSeen } from './leavers.ts'
 export function atOdds(
   topology: Topology,
   ucp: UcpSpec,
-  through: HostName,
+  primary: HostName,
   facts: Facts,
 ): readonly Finding[] {
   return [
-    ...otherRoles(ucp, through, facts),
+    ...otherRoles(ucp, primary, facts),
     ...formerNames(ucp, facts),
-    ...namesakes(topology, ucp, through, facts),
+    ...namesakes(topology, ucp, primary, facts),
     ...otherAddresses(topology, ucp, facts),
     ...otherPort(ucp, facts),
     ...otherPods(ucp, facts),
@@ -37,7 +37,8 @@ function otherPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
     holds({ ...askContainers(host, 'ucp-'), is: { 'ucp-controller': { up: true } } }, facts),
   )
   const [host] = running
-  if (host === undefined || running.some(one => answerTo(askPing(ucp, one), facts) !== null)) return []
+  if (host === undefined || running.some(manager => answerTo(askPing(ucp, manager), facts) !== null))
+    return []
   return [
     {
       code: 'RB0838',
@@ -62,18 +63,18 @@ export const DEFAULT_PODS = '192.168.0.0/16'
 /** Reports a pod range that differs from the playbook's. The range cannot be changed after installation. */
 function otherPods(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const sections = ['scheduling_configuration', POD_SECTION, ...Object.keys(ucp.config ?? {})]
-  const now = ucp.managers
+  const current = ucp.managers
     .flatMap(host => sections.map(section => answerTo(askConfig(ucp, host, section), facts)?.podCidr))
     .find(range => range !== undefined)
-  if (now === undefined || now === ucp.podCidr) return []
+  if (current === undefined || current === ucp.podCidr) return []
   return [
     {
       code: 'RB0829',
       // Only warn for the default range, since the playbook may not specify a range at all.
       severity: ucp.podCidr === DEFAULT_PODS ? 'warning' : 'error',
-      message: `UCP's pods have the range ${now}, the playbook says ${ucp.podCidr}`,
+      message: `UCP's pods have the range ${current}, the playbook says ${ucp.podCidr}`,
       path: ['ucp', 'podCidr'],
-      help: `write ucp.podCidr: ${now}; another range takes a new installation of UCP`,
+      help: `write ucp.podCidr: ${current}; another range takes a new installation of UCP`,
     },
   ]
 }
@@ -85,36 +86,38 @@ export function askRegistryNetwork(host: HostName) {
 
 /** True if DTR's overlay network exists, or if no manager could be queried. */
 export function mayHaveRegistry({ managers }: UcpSpec, facts: Facts): boolean {
-  const told = managers.map(host => answerTo(askRegistryNetwork(host), facts))
-  return told.every(one => one === undefined) || told.some(one => one?.names.includes('dtr-ol'))
+  const answers = managers.map(host => answerTo(askRegistryNetwork(host), facts))
+  return (
+    answers.every(answer => answer === undefined) || answers.some(answer => answer?.names.includes('dtr-ol'))
+  )
 }
 
 /** Reports nodes to be removed that run DTR although the playbook has no `dtr` section. */
 function forgottenRegistry(topology: Topology, ucp: UcpSpec, facts: Facts): readonly Finding[] {
   if (topology.dtr) return []
-  const going = leavers(topology, facts)
-  const carrying = going.flatMap(({ host }) => {
-    const parts = host === undefined ? undefined : answerTo(askRegistry(host), facts)
-    return host !== undefined && Object.keys(parts ?? {}).length > 0 ? [host] : []
+  const removals = leavers(topology, facts)
+  const dtrHosts = removals.flatMap(({ host }) => {
+    const dtrContainers = host === undefined ? undefined : answerTo(askRegistry(host), facts)
+    return host !== undefined && Object.keys(dtrContainers ?? {}).length > 0 ? [host] : []
   })
   // Dead nodes are ignored: a DTR replica on a dead node is already out of service.
-  const unasked = going.flatMap(({ host, alive, name }) => (host === undefined && alive ? [name] : []))
-  if (carrying.length === 0 && unasked.length > 0 && mayHaveRegistry(ucp, facts))
+  const unchecked = removals.flatMap(({ host, alive, name }) => (host === undefined && alive ? [name] : []))
+  if (dtrHosts.length === 0 && unchecked.length > 0 && mayHaveRegistry(ucp, facts))
     return [
       {
         code: 'RB0834',
         severity: 'error',
-        message: `${unasked.join(', ')} shall leave the swarm unasked, and may carry a registry that the playbook does not name`,
+        message: `${unchecked.join(', ')} shall leave the swarm unasked, and may carry a registry that the playbook does not name`,
         path: ['ucp'],
         help: 'put `dtr:` and its hosts back to keep it; if there is none any more: docker network rm dtr-ol on a manager, or accept RB0834',
       },
     ]
-  if (carrying.length === 0) return []
+  if (dtrHosts.length === 0) return []
   return [
     {
       code: 'RB0834',
       severity: 'error',
-      message: `${carrying.join(', ')} shall leave the swarm, with a registry that the playbook does not name`,
+      message: `${dtrHosts.join(', ')} shall leave the swarm, with a registry that the playbook does not name`,
       path: ['ucp'],
       help: 'put its `dtr:` back to keep it; if it shall go, back it up, then accept RB0834 with where the backup is',
     },
@@ -122,12 +125,12 @@ function forgottenRegistry(topology: Topology, ucp: UcpSpec, facts: Facts): read
 }
 
 /** Reports nodes whose swarm role (manager or worker) differs from the playbook. */
-function otherRoles(ucp: UcpSpec, through: HostName, facts: Facts): readonly Finding[] {
+function otherRoles(ucp: UcpSpec, primary: HostName, facts: Facts): readonly Finding[] {
   return nodesSeen(ucp, facts).flatMap((node): readonly Finding[] => {
     const host = node.hostname
     const isManager = node.role === 'manager'
-    const isShadow = isAnother(facts, host, node.id)
-    if (isShadow || !(isManager ? ucp.workers : ucp.managers).includes(host)) return []
+    const isStaleEntry = isAnother(facts, host, node.id)
+    if (isStaleEntry || !(isManager ? ucp.workers : ucp.managers).includes(host)) return []
     return [
       {
         code: 'RB0844',
@@ -138,8 +141,8 @@ function otherRoles(ucp: UcpSpec, through: HostName, facts: Facts): readonly Fin
         path: ['ucp', isManager ? 'workers' : 'managers'],
         host,
         help: isManager
-          ? `when all other managers are well, on ${through}: docker node demote ${node.id}; wait until it has no ucp-controller, then run this again`
-          : `on ${through}: docker node promote ${node.id}; wait until its UCP answers, then run this again`,
+          ? `when all other managers are well, on ${primary}: docker node demote ${node.id}; wait until it has no ucp-controller, then run this again`
+          : `on ${primary}: docker node promote ${node.id}; wait until its UCP answers, then run this again`,
       },
     ]
   })

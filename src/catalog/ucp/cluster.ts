@@ -15,11 +15,11 @@ import { licenseEndMs } from './licenseEnd.ts'
  */
 export function founder(spec: ClusterSpec, facts: Facts): HostName {
   const [first = ''] = spec.managers
-  const standing = leading(spec.managers, facts)
-  if (!('version' in spec)) return standing[0] ?? first
-  const carrying = standing.filter(host => versionOn(host, facts) !== undefined)
-  const healthy = carrying.find(host => answerTo(askPing(spec, host), facts)?.healthy === true)
-  return healthy ?? carrying[0] ?? standing[0] ?? first
+  const withQuorum = leading(spec.managers, facts)
+  if (!('version' in spec)) return withQuorum[0] ?? first
+  const withUcp = withQuorum.filter(host => versionOn(host, facts) !== undefined)
+  const healthy = withUcp.find(host => answerTo(askPing(spec, host), facts)?.healthy === true)
+  return healthy ?? withUcp[0] ?? withQuorum[0] ?? first
 }
 
 /** Returns the first manager that already has the playbook's certificate files. */
@@ -55,33 +55,33 @@ export function ucpRuns(ucp: UcpSpec, host: HostName): Check {
   return { fact: 'ucp.node', host, is: { version: ucp.version } }
 }
 
-/** Checks that both the host itself and the manager `through` report the host as a manager. */
-export function isManager(host: HostName, through: HostName): readonly Check[] {
+/** Checks that both the host itself and the manager `primary` report the host as a manager. */
+export function isManager(host: HostName, primary: HostName): readonly Check[] {
   return [
     { fact: 'docker.swarm', host, is: { state: 'active', manager: true, quorum: true } },
-    nodeIs(through, host, { role: 'manager', state: 'ready', reachability: 'reachable' }),
+    nodeIs(primary, host, { role: 'manager', state: 'ready', reachability: 'reachable' }),
   ]
 }
 
-/** Checks that both the host itself and the manager `through` report the host as a worker. */
-export function isWorker(host: HostName, through: HostName): readonly Check[] {
+/** Checks that both the host itself and the manager `primary` report the host as a worker. */
+export function isWorker(host: HostName, primary: HostName): readonly Check[] {
   return [
     { fact: 'docker.swarm', host, is: { state: 'active', worker: true } },
-    nodeIs(through, host, { role: 'worker', state: 'ready' }),
+    nodeIs(primary, host, { role: 'worker', state: 'ready' }),
   ]
 }
 
-export function managerChecks(ucp: UcpSpec, host: HostName, through: HostName): readonly Check[] {
-  return [...isManager(host, through), ucpRuns(ucp, host), databasesRun(host), isHealthy(ucp, host)]
+export function managerChecks(ucp: UcpSpec, host: HostName, primary: HostName): readonly Check[] {
+  return [...isManager(host, primary), ucpRuns(ucp, host), databasesRun(host), isHealthy(ucp, host)]
 }
 
-export function workerChecks(ucp: UcpSpec, host: HostName, through: HostName): readonly Check[] {
-  return [...isWorker(host, through), ucpRuns(ucp, host)]
+export function workerChecks(ucp: UcpSpec, host: HostName, primary: HostName): readonly Check[] {
+  return [...isWorker(host, primary), ucpRuns(ucp, host)]
 }
 
 /** Checks that a licence is stored in the swarm's configs. Does not check that the licence is valid. */
-export function isLicensed(through: HostName): Check {
-  return { ...askStoredLicense(through), is: { name: LICENSE } }
+export function isLicensed(primary: HostName): Check {
+  return { ...askStoredLicense(primary), is: { name: LICENSE } }
 }
 
 export function askStoredLicense(host: HostName) {
@@ -91,9 +91,9 @@ export function askStoredLicense(host: HostName) {
 const LICENSE = 'com.docker.license'
 
 /** Checks that administrators may run containers on managers and DTR nodes, which DTR's installer needs. */
-export function schedulingIsOn(ucp: UcpSpec, through: HostName): Check {
+export function schedulingIsOn(ucp: UcpSpec, primary: HostName): Check {
   return {
-    ...askConfig(ucp, through, 'scheduling_configuration'),
+    ...askConfig(ucp, primary, 'scheduling_configuration'),
     is: { login: 'ok', settings: { enable_admin_ucp_scheduling: true } },
   }
 }
@@ -101,7 +101,7 @@ export function schedulingIsOn(ucp: UcpSpec, through: HostName): Check {
 /** Returns the expiry of the playbook's licence if that is later than the expiry of the installed licence. */
 export function renewedUntil({ license }: UcpSpec, facts: Facts, host: HostName): string | undefined {
   const endMs = licenseEndMs(license?.signed ?? '')
-  const has = answerTo(askLicense(host), facts)
-  if (endMs === undefined || !has || endMs <= Date.parse(has.expires)) return undefined
+  const installed = answerTo(askLicense(host), facts)
+  if (endMs === undefined || !installed || endMs <= Date.parse(installed.expires)) return undefined
   return new Date(endMs).toISOString()
 }

@@ -151,11 +151,11 @@ export function uninstallCommand(image: string, host: HostName): Command {
 }
 
 /** Returns the `docker run` arguments for UCP's installer. SELinux labels are disabled to allow socket access. */
-export function onSocket(more: readonly string[]): readonly string[] {
+export function onSocket(extraArgs: readonly string[]): readonly string[] {
   const socket = '/var/run/docker.sock:/var/run/docker.sock'
   return [
     ...['docker', 'container', 'run', '--rm', '--name', BOOTSTRAPPER],
-    ...['--security-opt', 'label=disable', ...more, '--volume', socket],
+    ...['--security-opt', 'label=disable', ...extraArgs, '--volume', socket],
   ]
 }
 
@@ -175,19 +175,25 @@ export function bootstrap(command: Command): Op {
 }
 
 /** Formats credentials as one line of JSON for a script's stdin. */
-export function loginBody(who: { readonly username: string; readonly password: Value }): Value {
-  return { join: [`{"username":${JSON.stringify(who.username)},"password":`, { json: who.password }, '}'] }
+export function loginBody(credentials: { readonly username: string; readonly password: Value }): Value {
+  return {
+    join: [
+      `{"username":${JSON.stringify(credentials.username)},"password":`,
+      { json: credentials.password },
+      '}',
+    ],
+  }
 }
 
 /** Builds the command that prints one section of UCP's TOML configuration. */
 export function configGet(
   port: number,
   section: string,
-  who: { readonly username: string; readonly password: Value },
+  credentials: { readonly username: string; readonly password: Value },
 ): Command {
   return {
     argv: ['sh', '-c', CONFIG_GET, 'runbook-ucp-config-get', String(port), section],
-    stdin: loginBody(who),
+    stdin: loginBody(credentials),
   }
 }
 

@@ -43,8 +43,8 @@ export interface TwinUcp {
 
 /** Splits an image name into repository and tag at the last colon, since the registry may have a port. */
 export function imageParts(image: string): readonly [repository: string, version: string] {
-  const at = image.lastIndexOf(':')
-  return [image.slice(0, at), image.slice(at + 1)]
+  const index = image.lastIndexOf(':')
+  return [image.slice(0, index), image.slice(index + 1)]
 }
 
 /** Returns the mutable state of the simulated UCP, or undefined if UCP is not installed. */
@@ -67,8 +67,8 @@ export function controllerOn(
   const settled =
     (controller.healthyMs === null || controller.healthyMs <= estate.clockMs) &&
     peekEngine(estate, host).halted === undefined
-  const answers = settled && !isCutOff(ucp.version, engineVersion(estate, host))
-  return { ucp, healthy: answers && hasQuorum(estate, swarm.swarm) && (isOld || ucp.stale === undefined) }
+  const responds = settled && !isCutOff(ucp.version, engineVersion(estate, host))
+  return { ucp, healthy: responds && hasQuorum(estate, swarm.swarm) && (isOld || ucp.stale === undefined) }
 }
 
 /** Returns the CA certificate that the manager serves at `GET /ca`. */
@@ -99,16 +99,16 @@ export function keepLicense(swarm: TwinSwarm, text: string): void {
 export function settingOf(toml: string, section: string, key: string): string | undefined {
   return sectionOf(toml, section)
     .map(line => /^\s*([^=\s]+)\s*=\s*(.*?)\s*$/.exec(line))
-    .find(found => found?.[1] === key)?.[2]
+    .find(match => match?.[1] === key)?.[2]
 }
 
 /** Returns the lines of a TOML section, without its heading. */
 export function sectionOf(toml: string, section: string): readonly string[] {
   const lines: string[] = []
-  let on = false
+  let inSection = false
   for (const line of toml.split('\n')) {
-    if (/^\s*\[/.test(line)) on = line.trim() === `[${section}]`
-    else if (on) lines.push(line)
+    if (/^\s*\[/.test(line)) inSection = line.trim() === `[${section}]`
+    else if (inSection) lines.push(line)
   }
   return lines
 }
@@ -120,8 +120,8 @@ export function withSetting(toml: string, section: string, key: string, value: s
   if (head < 0) return `${[...lines, `[${section}]`, `  ${key} = ${value}`].join('\n')}\n`
   const next = lines.findIndex((line, i) => i > head && /^\s*\[/.test(line))
   const end = next < 0 ? lines.length : next
-  const at = lines.findIndex((line, i) => i > head && i < end && new RegExp(`^\\s*${key}\\s*=`).test(line))
-  if (at >= 0) lines[at] = `  ${key} = ${value}`
+  const index = lines.findIndex((line, i) => i > head && i < end && new RegExp(`^\\s*${key}\\s*=`).test(line))
+  if (index >= 0) lines[index] = `  ${key} = ${value}`
   else lines.splice(end, 0, `  ${key} = ${value}`)
   return `${lines.join('\n')}\n`
 }

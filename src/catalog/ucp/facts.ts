@@ -40,8 +40,8 @@ export const reached: Fact<{ readonly reached: boolean }> = {
   scope: 'cluster',
   probe: () => node.probe(undefined),
   parse(exit, args) {
-    const seen = node.parse(exit, undefined)
-    return seen && { reached: atLeast(seen.version, textArg(args, 'least')) }
+    const installed = node.parse(exit, undefined)
+    return installed && { reached: atLeast(installed.version, textArg(args, 'least')) }
   },
 }
 
@@ -98,8 +98,8 @@ export const config: Fact<Config> = {
     if (exit.code === 22 && exit.stderr.includes('UCP refused the login')) return { login: 'refused' }
     if (exit.code !== 0 || !/^# end$/m.test(exit.stdout)) return undefined
     const settings: Record<string, Json> = {}
-    for (const found of exit.stdout.matchAll(/^\s*([A-Za-z0-9_-]+)\s*=\s*(.*?)\s*$/gm)) {
-      const [, key = '', value = ''] = found
+    for (const match of exit.stdout.matchAll(/^\s*([A-Za-z0-9_-]+)\s*=\s*(.*?)\s*$/gm)) {
+      const [, key = '', value = ''] = match
       settings[key] = /^(true|false)$/.test(value)
         ? value === 'true'
         : /^-?\d+$/.test(value)
@@ -145,12 +145,12 @@ export const certificates: Fact<{
   probe: () => ({ argv: ['sh', '-c', CERTIFICATES, 'runbook-ucp-certificates'] }),
   parse(exit) {
     if (isMissing(exit, 'docker') || /No such volume|no such volume/.test(exit.stderr)) return null
-    const seen = fieldsOf(exit.stdout)
-    if (exit.code !== 0 || seen.get('end') !== '1') return undefined
+    const fields = fieldsOf(exit.stdout)
+    if (exit.code !== 0 || fields.get('end') !== '1') return undefined
     return {
-      ca: seen.get('ca.pem') ?? null,
-      cert: seen.get('cert.pem') ?? null,
-      key: seen.get('key.pem') === 'yes',
+      ca: fields.get('ca.pem') ?? null,
+      cert: fields.get('cert.pem') ?? null,
+      key: fields.get('key.pem') === 'yes',
     }
   },
 }
@@ -165,10 +165,10 @@ export const webCertificate: Fact<{ readonly expires: string; readonly missing: 
     argv: ['sh', '-c', WEB_CERTIFICATE, 'runbook-ucp-webcertificate', textArg(args, 'port')],
   }),
   parse(exit, args) {
-    const seen = readWebCertificate(exit)
-    if (!seen) return seen
+    const certificate = readWebCertificate(exit)
+    if (!certificate) return certificate
     const wanted = (member(args, 'wanted') ?? []) as readonly string[]
-    return { expires: seen.expires, missing: wanted.filter(name => !seen.names.includes(name)) }
+    return { expires: certificate.expires, missing: wanted.filter(name => !certificate.names.includes(name)) }
   },
 }
 
@@ -177,10 +177,10 @@ export function readWebCertificate(
   exit: Exit,
 ): { readonly expires: string; readonly names: readonly string[] } | null | undefined {
   if (exit.code === 4) return null
-  const seen = fieldsOf(exit.stdout)
-  const endMs = Date.parse(seen.get('notAfter') ?? '')
-  if (exit.code !== 0 || seen.get('end') !== '1' || Number.isNaN(endMs)) return undefined
-  const names = (seen.get('names') ?? '')
+  const fields = fieldsOf(exit.stdout)
+  const endMs = Date.parse(fields.get('notAfter') ?? '')
+  if (exit.code !== 0 || fields.get('end') !== '1' || Number.isNaN(endMs)) return undefined
+  const names = (fields.get('names') ?? '')
     .split(',')
     .map(name => name.trim().replace(/^(DNS|IP Address):/, ''))
   return { expires: new Date(endMs).toISOString(), names }
@@ -196,9 +196,9 @@ export const front: Fact<{ readonly port: number | null }> = {
   }),
   parse(exit) {
     if (isMissing(exit, 'docker')) return null
-    const lines = exit.stdout.split('\n').filter(one => one !== '')
+    const lines = exit.stdout.split('\n').filter(text => text !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
-    const line = lines.find(one => one.startsWith('ucp-controller|'))
+    const line = lines.find(text => text.startsWith('ucp-controller|'))
     if (line === undefined) return null
     const port = /[:| ](\d+)->8443\/tcp/.exec(line)?.[1]
     return { port: port === undefined ? null : Number(port) }
@@ -212,8 +212,8 @@ export const webNames: Fact<{ readonly names: readonly string[] }> = {
   scope: 'cluster',
   probe: args => webCertificate.probe(args),
   parse(exit) {
-    const seen = readWebCertificate(exit)
-    return seen ? { names: [...seen.names].filter(name => name !== '').sort() } : seen
+    const certificate = readWebCertificate(exit)
+    return certificate ? { names: [...certificate.names].filter(name => name !== '').sort() } : certificate
   },
 }
 
@@ -225,10 +225,10 @@ export const license: Fact<{ readonly expires: string }> = {
   probe: () => ({ argv: ['sh', '-c', LICENSE, 'runbook-ucp-license'] }),
   parse(exit) {
     if (isNoManager(exit)) return null
-    const seen = fieldsOf(exit.stdout)
-    if (exit.code !== 0 || seen.get('end') !== '1') return undefined
-    if (seen.get('none') === '1') return null
-    const endMs = licenseEndMs(seen.get('signed') ?? '')
+    const fields = fieldsOf(exit.stdout)
+    if (exit.code !== 0 || fields.get('end') !== '1') return undefined
+    if (fields.get('none') === '1') return null
+    const endMs = licenseEndMs(fields.get('signed') ?? '')
     return endMs === undefined ? undefined : { expires: new Date(endMs).toISOString() }
   },
 }
@@ -237,8 +237,8 @@ export const license: Fact<{ readonly expires: string }> = {
 export const deploying: Fact<{ readonly atWork: boolean }> = {
   name: 'ucp.deploying',
   subject: (_, host) => `an installation of UCP on ${host}`,
-  reason: (seen, host) =>
-    seen?.atWork
+  reason: (state, host) =>
+    state?.atWork
       ? `containers of UCP run there, so an installation may be at work. A minute or two is usual. Where \`docker ps\` on ${host} shows no change it hangs: \`docker logs\` of them tells why; \`uninstall-ucp\` clears what it left`
       : undefined,
   about: 'Whether containers of UCP run on a host, those of an installation included: {atWork}.',
@@ -246,9 +246,9 @@ export const deploying: Fact<{ readonly atWork: boolean }> = {
   probe: () => ({ argv: ['sh', '-c', DEPLOYING, 'runbook-ucp-deploying'] }),
   parse(exit) {
     if (isMissing(exit, 'docker')) return { atWork: false }
-    const seen = fieldsOf(exit.stdout)
-    const running = Number(seen.get('running'))
-    if (exit.code !== 0 || seen.get('end') !== '1' || Number.isNaN(running)) return undefined
+    const state = fieldsOf(exit.stdout)
+    const running = Number(state.get('running'))
+    if (exit.code !== 0 || state.get('end') !== '1' || Number.isNaN(running)) return undefined
     return { atWork: running > 0 }
   },
 }
@@ -261,9 +261,9 @@ export const remains: Fact<{ readonly containers: number; readonly volumes: numb
   probe: () => ({ argv: ['sh', '-c', REMAINS, 'runbook-ucp-remains'] }),
   parse(exit) {
     if (isMissing(exit, 'docker')) return { containers: 0, volumes: 0 }
-    const seen = fieldsOf(exit.stdout)
-    const [containers, volumes] = [Number(seen.get('containers')), Number(seen.get('volumes'))]
-    if (exit.code !== 0 || seen.get('end') !== '1' || Number.isNaN(containers + volumes)) return undefined
+    const fields = fieldsOf(exit.stdout)
+    const [containers, volumes] = [Number(fields.get('containers')), Number(fields.get('volumes'))]
+    if (exit.code !== 0 || fields.get('end') !== '1' || Number.isNaN(containers + volumes)) return undefined
     return { containers, volumes }
   },
 }

@@ -17,32 +17,32 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
   const nodes = [...ucp.managers, ...ucp.workers].map(host => answerTo(askNode(host), facts))
   const versions = [...new Set(nodes.flatMap(node => node?.version ?? []))].sort(compareVersions)
   const common = { product: 'UCP', versions, wanted: ucp.version }
-  const carrying = ucp.managers.filter((_, i) => nodes[i])
-  const back = waysBack(facts, ucp.managers)
-  if (carrying.length === 0) {
-    const told = ucp.managers.every((_, i) => nodes[i] === null) && back.length === 0
-    return told
+  const withUcp = ucp.managers.filter((_, i) => nodes[i])
+  const recoveryAdvice = waysBack(facts, ucp.managers)
+  if (withUcp.length === 0) {
+    const isCertain = ucp.managers.every((_, i) => nodes[i] === null) && recoveryAdvice.length === 0
+    return isCertain
       ? { ...common, state: 'absent', verdict: ['not installed'] }
       : { ...common, state: 'unknown', verdict: ['could not tell'] }
   }
   // A manager that could not be queried may be up, so only observed failures count towards quorum loss.
   const lost = quorums(topology, facts).filter(quorum => isLost(tally(quorum, facts)))
-  const still = ucp.managers.flatMap(host => stillOn(host, facts))
+  const startAdvice = ucp.managers.flatMap(host => stillOn(host, facts))
   const names = lost.map(quorum => quorum.name).join(' and ')
-  if (lost.length > 0 && back.length > 0)
+  if (lost.length > 0 && recoveryAdvice.length > 0)
     return {
       ...common,
       state: 'lost',
       verdict: ['lost majority'],
-      recipe: `${names} without a majority: ${[...back, ...still].join('; ')}`,
+      recipe: `${names} without a majority: ${[...recoveryAdvice, ...startAdvice].join('; ')}`,
     }
   // Restarting the stopped containers is enough only if the swarm itself still has a leader.
-  if (lost.length > 0 && still.length > 0 && leading(ucp.managers, facts).length > 0)
+  if (lost.length > 0 && startAdvice.length > 0 && leading(ucp.managers, facts).length > 0)
     return {
       ...common,
       state: 'lost',
       verdict: ['lost majority'],
-      recipe: `${names} without a majority, and the swarm has its own: ${still.join('; ')}; where they do not get well, restore UCP from its backup`,
+      recipe: `${names} without a majority, and the swarm has its own: ${startAdvice.join('; ')}; where they do not get well, restore UCP from its backup`,
     }
   if (lost.length > 0)
     return {
@@ -51,20 +51,20 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
       verdict: ['lost majority'],
       recipe: `${names} without a majority: bring managers back (engine, network, disk); when they are gone for good, \`runbook recover ucp-quorum-loss\`, or restore UCP from its backup`,
     }
-  if (back.length > 0)
+  if (recoveryAdvice.length > 0)
     return {
       ...common,
       state: 'degraded',
       verdict: ['degraded'],
-      recipe: `a manager is not well: ${[...back, ...still].join('; ')}`,
+      recipe: `a manager is not well: ${[...recoveryAdvice, ...startAdvice].join('; ')}`,
     }
-  const pings = carrying.map(host => answerTo(askPing(ucp, host), facts))
-  if (pings.some(ping => ping === null || ping?.healthy === false) || carrying.length < ucp.managers.length)
+  const pings = withUcp.map(host => answerTo(askPing(ucp, host), facts))
+  if (pings.some(ping => ping === null || ping?.healthy === false) || withUcp.length < ucp.managers.length)
     return {
       ...common,
       state: 'degraded',
       verdict: ['degraded'],
-      recipe: `a manager is not well: ${still.length > 0 ? still.join('; ') : 'see its row'}; a controller that was started a while ago and does not get well is replaced by a new manager`,
+      recipe: `a manager is not well: ${startAdvice.length > 0 ? startAdvice.join('; ') : 'see its row'}; a controller that was started a while ago and does not get well is replaced by a new manager`,
     }
   return pings.includes(undefined)
     ? { ...common, state: 'unknown', verdict: ['could not tell'] }
@@ -76,8 +76,8 @@ const SWARM_TASK = /^[^.]+\.[^.]+\.[^.]+$/
 
 /** Returns the command that starts a manager's stopped UCP containers. `ucp-reconcile` exits by design. */
 function stillOn(host: HostName, facts: Facts): readonly string[] {
-  const seen = answerTo(askContainers(host, 'ucp-'), facts)
-  const names = Object.entries(seen ?? {})
+  const containers = answerTo(askContainers(host, 'ucp-'), facts)
+  const names = Object.entries(containers ?? {})
     .filter(([name, { up }]) => !up && name !== 'ucp-reconcile' && !SWARM_TASK.test(name))
     .map(([name]) => name)
   return names.length === 0 ? [] : [`on ${host}: docker start ${names.sort().join(' ')}`]

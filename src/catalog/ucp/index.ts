@@ -34,14 +34,14 @@ export const ucp: Product = {
   model,
 }
 
-function healthy(topology: Topology, seen: Facts): readonly Check[] {
+function healthy(topology: Topology, knownFacts: Facts): readonly Check[] {
   const spec = topology.ucp
   if (!spec) return []
-  const through = founder(spec, seen)
+  const primary = founder(spec, knownFacts)
   return [
-    ...spec.managers.flatMap(host => managerChecks(spec, host, through)),
-    ...spec.workers.flatMap(host => workerChecks(spec, host, through)),
-    ...(spec.license ? [isLicensed(through)] : []),
-    ...(topology.dtr ? [schedulingIsOn(spec, through)] : []),
+    ...spec.managers.flatMap(host => managerChecks(spec, host, primary)),
+    ...spec.workers.flatMap(host => workerChecks(spec, host, primary)),
+    ...(spec.license ? [isLicensed(primary)] : []),
+    ...(topology.dtr ? [schedulingIsOn(spec, primary)] : []),
   ]
 }

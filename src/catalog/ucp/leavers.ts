@@ -30,12 +30,12 @@ export function leavers(topology: Topology, facts: Facts): readonly Leaver[] {
   const spec = swarmIn(topology)
   if (!spec) return []
   const wanted = new Set([...spec.managers, ...spec.workers])
-  const found = nodesSeen(spec, facts).flatMap((node): readonly Leaver[] => {
+  const removals = nodesSeen(spec, facts).flatMap((node): readonly Leaver[] => {
     const { id, hostname: name } = node
     const alive = seenAs(node) !== 'down'
     const isRebuilt = wanted.has(name) && !alive && isAnother(facts, name, id)
-    const isLeft = topology.prune === true && !isKept(spec, name) && couldBeNamed(spec, facts, id)
-    const isUnwanted = !wanted.has(name) && (isAbsent(topology, name) || isLeft)
+    const isPruned = topology.prune === true && !isKept(spec, name) && couldBeNamed(spec, facts, id)
+    const isUnwanted = !wanted.has(name) && (isAbsent(topology, name) || isPruned)
     if (!isRebuilt && !isUnwanted) return []
     return [
       {
@@ -49,15 +49,15 @@ export function leavers(topology: Topology, facts: Facts): readonly Leaver[] {
     ]
   })
   const rank = ({ manager, name, id }: Leaver): string => `${manager ? 0 : 1} ${name} ${id}`
-  return found.sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
+  return removals.sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
 }
 
 /** Returns the playbook hosts that must leave the swarm because of `absent.nodes` or `--prune`. */
 export function hostsToLeave(topology: Topology, spec: ClusterSpec): readonly HostName[] {
-  const ours = new Set([...spec.managers, ...spec.workers])
+  const clusterHosts = new Set([...spec.managers, ...spec.workers])
   return usedHosts(topology).filter(
     host =>
-      !ours.has(host) &&
+      !clusterHosts.has(host) &&
       ((topology.prune === true && !isKept(spec, host)) || topology.absent?.nodes.includes(host) === true),
   )
 }
@@ -69,13 +69,13 @@ export function isKept({ keepNodes }: ClusterSpec, name: string): boolean {
 /** True if the node is known to run Linux. Playbooks cannot manage other nodes. */
 export function couldBeNamed(spec: ClusterSpec, facts: Facts, id: string): boolean {
   const list = answerTo(ask(members, founder(spec, facts)), facts)
-  return list?.find(one => one.id === id)?.os.toLowerCase() === 'linux'
+  return list?.find(node => node.id === id)?.os.toLowerCase() === 'linux'
 }
 
 /** True if the host reports another node id or no swarm. A locked or failed host may still be this node. */
 export function isAnother(facts: Facts, host: HostName, id: string): boolean {
-  const own = swarmSays(facts, host, 'nodeId')
-  return typeof own === 'string' ? own !== id : swarmSays(facts, host, 'state') === 'inactive'
+  const reportedId = swarmSays(facts, host, 'nodeId')
+  return typeof reportedId === 'string' ? reportedId !== id : swarmSays(facts, host, 'state') === 'inactive'
 }
 
 /** Returns the swarm's node list, or an empty list if the manager could not be queried. */
@@ -87,7 +87,7 @@ export function nodesSeen(spec: ClusterSpec, facts: Facts): readonly Node[] {
 export function otherVoters(topology: Topology, facts: Facts): readonly Voter[] {
   const spec = swarmIn(topology)
   if (!spec) return []
-  const through = founder(spec, facts)
+  const primary = founder(spec, facts)
   const rebuilt = leavers(topology, facts).flatMap(({ id, why }) => (why === 'rebuilt' ? [id] : []))
   return nodesSeen(spec, facts)
     .filter(node => node.role === 'manager')
@@ -95,7 +95,7 @@ export function otherVoters(topology: Topology, facts: Facts): readonly Voter[] 
     .filter(({ id, name }) => rebuilt.includes(id) || !spec.managers.includes(name))
     .sort((a, b) => (`${a.name} ${a.id}` < `${b.name} ${b.id}` ? -1 : 1))
     .map(({ id, name }) => {
-      const ask = { host: through, args: { id } }
+      const ask = { host: primary, args: { id } }
       return {
         name: rebuilt.includes(id) ? `${name} as it was` : name,
         member: { ...ask, fact: 'docker.duty', is: { manager: true } },

@@ -11,8 +11,8 @@ export interface InstallTold {
 }
 
 /** Returns the log lines of a successful install as [level, message] pairs. */
-export function installLines(told: InstallTold): readonly (readonly ['info', string])[] {
-  const { address, instance, licensed, newSwarm, nodes, port, username, version } = told
+export function installLines(values: InstallTold): readonly (readonly ['info', string])[] {
+  const { address, instance, licensed, newSwarm, nodes, port, username, version } = values
   return [
     ['info', `Verifying your system is compatible with UCP ${version}`],
     ['info', 'All required images are present'],
@@ -39,8 +39,8 @@ export function installLines(told: InstallTold): readonly (readonly ['info', str
   ]
 }
 
-export function installLog(told: InstallTold): string {
-  return installLines(told)
+export function installLog(values: InstallTold): string {
+  return installLines(values)
     .map(([level, message]) => `${logLine(level, message)}\n`)
     .join('')
 }

@@ -27,12 +27,16 @@ const FULL_MB = 200
 /** Reports new hosts below UCP's minimum requirements and existing nodes that are low on disk space. */
 export function minimums({ dtr }: Topology, ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const forced = ucp.extraFlags.includes('--force-minimums')
-  const of = (role: keyof typeof NEEDS) => (host: HostName) =>
+  const checkRole = (role: keyof typeof NEEDS) => (host: HostName) =>
     versionOn(host, facts) === undefined ? below(role, host, facts, forced) : nearlyFull(role, host, facts)
   const registry = (dtr?.replicas ?? [])
-    .filter(one => !answerTo(askReplica(one), facts))
+    .filter(replica => !answerTo(askReplica(replica), facts))
     .flatMap(({ host }) => tightRegistry(host, facts))
-  return [...ucp.managers.flatMap(of('manager')), ...ucp.workers.flatMap(of('worker')), ...registry]
+  return [
+    ...ucp.managers.flatMap(checkRole('manager')),
+    ...ucp.workers.flatMap(checkRole('worker')),
+    ...registry,
+  ]
 }
 
 /** Warns about a DTR host with too little memory. DTR's installer does not check memory. */
@@ -40,7 +44,7 @@ function tightRegistry(host: HostName, facts: Facts): readonly Finding[] {
   const memoryMb = answerTo(askMachine(host), facts)?.memoryMb
   if (memoryMb === undefined || memoryMb >= REGISTRY_GB * 1024 * SHOWN_PART) return []
   const message = `${host} has ${memoryMb} MB of memory, a replica of the registry needs ${REGISTRY_GB} GB`
-  const help = 'give it more: 16 GB for production and for upgrades, 32 GB where images are scanned'
+  const help = 'add memory: 16 GB for production and for upgrades, 32 GB where images are scanned'
   return [{ code: 'RB0843', severity: 'warning', message, path: ['hosts', host], host, help }]
 }
 
@@ -54,44 +58,44 @@ function nearlyFull(role: keyof typeof NEEDS, host: HostName, facts: Facts): rea
       message: `${host} has ${freeMb} MB free under /var, where engine and UCP write`,
       path: ['hosts', host],
       host,
-      help: `on ${host}: \`df -h /var\` and \`docker system df\` say what fills it`,
+      help: `on ${host}: \`df -h /var\` and \`docker system df\` show what uses the space`,
     },
   ]
 }
 
 function below(role: keyof typeof NEEDS, host: HostName, facts: Facts, forced: boolean): readonly Finding[] {
-  const needs = NEEDS[role]
+  const required = NEEDS[role]
   const { cpus, memoryMb } = answerTo(askMachine(host), facts) ?? {}
   const freeMb = freeDataMb(facts, host)
   const found: Finding[] = []
   const finding = (severity: Finding['severity'], message: string, help: string): void => {
     found.push({ code: 'RB0843', severity, message, path: ['hosts', host], host, help })
   }
-  const hard = forced ? 'warning' : 'error'
-  if (cpus !== undefined && cpus < needs.cpus) {
+  const blockingSeverity = forced ? 'warning' : 'error'
+  if (cpus !== undefined && cpus < required.cpus) {
     finding(
-      hard,
-      `${host} has ${cpus} processor, a UCP ${role} needs ${needs.cpus}`,
-      'give it more, or pass --force-minimums to try things out',
+      blockingSeverity,
+      `${host} has ${cpus} processor, a UCP ${role} needs ${required.cpus}`,
+      'use a larger host, or pass --force-minimums to try things out',
     )
   }
-  if (memoryMb !== undefined && memoryMb < needs.memoryGb * 1024 * SHOWN_PART) {
+  if (memoryMb !== undefined && memoryMb < required.memoryGb * 1024 * SHOWN_PART) {
     finding(
-      hard,
-      `${host} has ${memoryMb} MB of memory, a UCP ${role} needs ${needs.memoryGb} GB`,
-      'give it more, or pass --force-minimums to try things out',
+      blockingSeverity,
+      `${host} has ${memoryMb} MB of memory, a UCP ${role} needs ${required.memoryGb} GB`,
+      'use a larger host, or pass --force-minimums to try things out',
     )
   }
-  if (freeMb !== undefined && freeMb < needs.leastMb) {
+  if (freeMb !== undefined && freeMb < required.leastMb) {
     finding(
-      hard,
-      `${host} has ${freeMb} MB free under /var, a UCP ${role} needs ${needs.leastMb} MB at the very least`,
+      blockingSeverity,
+      `${host} has ${freeMb} MB free under /var, a UCP ${role} needs ${required.leastMb} MB at the very least`,
       'make room under /var/lib/docker',
     )
-  } else if (freeMb !== undefined && freeMb < needs.diskMb) {
+  } else if (freeMb !== undefined && freeMb < required.diskMb) {
     finding(
       'warning',
-      `${host} has ${freeMb} MB free under /var, ${needs.diskMb} MB is asked of a UCP ${role}`,
+      `${host} has ${freeMb} MB free under /var, ${required.diskMb} MB is asked of a UCP ${role}`,
       'make room under /var/lib/docker',
     )
   }

@@ -30,69 +30,71 @@ import {
 
 /** Simulates UCP's installer, its HTTP API and the `runbook-ucp-*` scripts. */
 export const model: Model = (line, host, estate) => {
-  const [program, ...words] = line.argv
-  const imageAt = words.findIndex(word => /(^|\/)ucp:\d/.test(word))
-  if (program === 'docker' && imageAt > 0 && words[imageAt + 1] === 'uninstall-ucp')
-    return uninstall(words.slice(imageAt + 2), host, estate)
-  if (program === 'docker' && imageAt > 0 && words.includes('run'))
+  const [program, ...args] = line.argv
+  const imageAt = args.findIndex(word => /(^|\/)ucp:\d/.test(word))
+  if (program === 'docker' && imageAt > 0 && args[imageAt + 1] === 'uninstall-ucp')
+    return uninstall(args.slice(imageAt + 2), host, estate)
+  if (program === 'docker' && imageAt > 0 && args.includes('run'))
     return bootstrapper(line, imageAt + 1, host, estate)
-  const named = program === 'sh' && words[0] === '-c' ? (words[2] ?? '') : ''
+  const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
   const certificate = ownCertificateModel(line, host, estate)
   if (certificate !== undefined) return certificate
-  if (named === 'runbook-ucp-etcd-health') return etcdHealth(host, estate)
-  if (named === 'runbook-ucp-certificates') return certificates(estate, host)
-  if (named === 'runbook-ucp-remains') {
+  if (scriptName === 'runbook-ucp-etcd-health') return etcdHealth(host, estate)
+  if (scriptName === 'runbook-ucp-certificates') return certificates(estate, host)
+  if (scriptName === 'runbook-ucp-remains') {
     if (!engineIsUp(estate, host)) return notFound('docker')
     const { containers, volumes } = remainsOn(estate, host)
     return exit(0, `containers=${containers.length}\nvolumes=${volumes.length}\nend=1\n`)
   }
-  if (named === 'runbook-ucp-deploying') {
+  if (scriptName === 'runbook-ucp-deploying') {
     if (!engineIsUp(estate, host)) return notFound('docker')
     const running = Object.entries(containersOn(estate, host)).filter(
       ([name, { exitCode }]) => exitCode === null && /^ucp(-|$)/.test(name),
     )
     return exit(0, `running=${running.length}\nend=1\n`)
   }
-  if (named === 'runbook-ucp-sweep') return sweep(estate, host)
-  const repaired = repairScript(named, host, estate, sweep)
+  if (scriptName === 'runbook-ucp-sweep') return sweep(estate, host)
+  const repaired = repairScript(scriptName, host, estate, sweep)
   if (repaired) return repaired
-  if (named === 'runbook-ucp-release') return release(words[3] ?? '', host, estate)
-  if (named === 'runbook-ucp-certificate-put') {
+  if (scriptName === 'runbook-ucp-release') return release(args[3] ?? '', host, estate)
+  if (scriptName === 'runbook-ucp-certificate-put') {
     const volumes = engineState(estate, host).volumes
     const volume = (volumes[CERTIFICATE_VOLUME] ??= { driver: 'local', options: {}, files: {} })
-    volume.files[words[3] ?? ''] = line.stdin ?? ''
+    volume.files[args[3] ?? ''] = line.stdin ?? ''
     return exit(0)
   }
-  if (named === 'runbook-ucp-webcertificate') {
-    const found = controllerOn(estate, host)
-    if (!found || String(found.ucp.controllerPort) !== words[3])
+  if (scriptName === 'runbook-ucp-webcertificate') {
+    const controller = controllerOn(estate, host)
+    if (!controller || String(controller.ucp.controllerPort) !== args[3])
       return exit(4, '', 'nothing answers with a certificate\n')
     const label = nodeOf(estate, host)?.node.labels['com.docker.ucp.SANs'] ?? ''
-    const names = [...found.ucp.sans, ...label.split(',').filter(name => name !== '')]
+    const names = [...controller.ucp.sans, ...label.split(',').filter(name => name !== '')]
     const text = names.map(name => `${/^[\d.]+$/.test(name) ? 'IP Address' : 'DNS'}:${name}`).join(', ')
-    const ends = found.ucp.certificateEnds ?? 'Jan  1 00:00:00 2031 GMT'
+    const ends = controller.ucp.certificateEnds ?? 'Jan  1 00:00:00 2031 GMT'
     return exit(0, `notAfter=${ends}\nnames=${text}\nend=1\n`)
   }
-  if (named === 'runbook-ucp-front') {
+  if (scriptName === 'runbook-ucp-front') {
     if (!engineIsUp(estate, host)) return notFound('docker')
-    const found = containersOn(estate, host)['ucp-controller']
-    const port = found?.exitCode === null ? `0.0.0.0:${twinUcp(estate)?.controllerPort ?? 443}->8443/tcp` : ''
-    return exit(0, `${found ? `ucp-controller|${port}\n` : ''}end\n`)
+    const controller = containersOn(estate, host)['ucp-controller']
+    const port =
+      controller?.exitCode === null ? `0.0.0.0:${twinUcp(estate)?.controllerPort ?? 443}->8443/tcp` : ''
+    return exit(0, `${controller ? `ucp-controller|${port}\n` : ''}end\n`)
   }
-  if (named === 'runbook-ucp-license') return licence(estate, host)
-  if (named.startsWith('runbook-ucp-')) return asAdmin(named, words.slice(3), line.stdin ?? '', host, estate)
-  if (program === 'curl' && words.includes('runbook-ucp')) return http(words, host, estate)
+  if (scriptName === 'runbook-ucp-license') return licence(estate, host)
+  if (scriptName.startsWith('runbook-ucp-'))
+    return asAdmin(scriptName, args.slice(3), line.stdin ?? '', host, estate)
+  if (program === 'curl' && args.includes('runbook-ucp')) return http(args, host, estate)
   return undefined
 }
 
-function http(words: readonly string[], host: string, estate: Estate): Exit {
+function http(args: readonly string[], host: string, estate: Estate): Exit {
   if (!osOf(estate, host).curl) return notFound('curl')
-  const url = new URL(words.at(-1) ?? '')
-  const found = controllerOn(estate, host)
-  if (!found || String(found.ucp.controllerPort) !== (url.port || '443')) return refused(url.port)
-  const head = words.includes('--head') || words.includes('-I')
-  if (url.pathname === '/_ping') return exit(0, head ? '404' : found.healthy ? '200' : '500')
-  if (url.pathname === '/ca') return exit(0, authorityOn(found.ucp, host))
+  const url = new URL(args.at(-1) ?? '')
+  const controller = controllerOn(estate, host)
+  if (!controller || String(controller.ucp.controllerPort) !== (url.port || '443')) return refused(url.port)
+  const head = args.includes('--head') || args.includes('-I')
+  if (url.pathname === '/_ping') return exit(0, head ? '404' : controller.healthy ? '200' : '500')
+  if (url.pathname === '/ca') return exit(0, authorityOn(controller.ucp, host))
   return exit(22, '', 'curl: (22) The requested URL returned error: 404\n')
 }
 
@@ -101,34 +103,34 @@ function refused(port: string): Exit {
 }
 
 function asAdmin(
-  named: string,
+  scriptName: string,
   parameters: readonly string[],
   stdin: string,
   host: string,
   estate: Estate,
 ): Exit | undefined {
   const [port = '', section = '', key = '', value = ''] = parameters
-  const found = controllerOn(estate, host)
-  if (!found || String(found.ucp.controllerPort) !== port) return refused(port)
+  const controller = controllerOn(estate, host)
+  if (!controller || String(controller.ucp.controllerPort) !== port) return refused(port)
   const [login = '', ...rest] = stdin.split('\n')
   const { username, password } = JSON.parse(login) as { username: string; password: string }
-  if (username !== found.ucp.adminUsername || sha256(password) !== found.ucp.adminPasswordSha256) {
+  if (username !== controller.ucp.adminUsername || sha256(password) !== controller.ucp.adminPasswordSha256) {
     return exit(22, '', 'UCP refused the login of its administrator\n')
   }
-  if (named === 'runbook-ucp-config-get') {
-    const pods = settingOf(found.ucp.toml, 'cluster_config', 'pod_cidr')
+  if (scriptName === 'runbook-ucp-config-get') {
+    const pods = settingOf(controller.ucp.toml, 'cluster_config', 'pod_cidr')
     const lines = [
-      ...sectionOf(found.ucp.toml, section),
+      ...sectionOf(controller.ucp.toml, section),
       ...(pods === undefined ? [] : [`# pod_cidr=${pods}`]),
     ]
     return exit(0, [...lines, '# end\n'].join('\n'))
   }
-  if (!found.healthy) return exit(22, '', 'curl: (22) The requested URL returned error: 500\n')
-  if (named === 'runbook-ucp-config-set') {
-    found.ucp.toml = withSetting(found.ucp.toml, section, key, value)
+  if (!controller.healthy) return exit(22, '', 'curl: (22) The requested URL returned error: 500\n')
+  if (scriptName === 'runbook-ucp-config-set') {
+    controller.ucp.toml = withSetting(controller.ucp.toml, section, key, value)
     return exit(0)
   }
-  if (named === 'runbook-ucp-license-put') {
+  if (scriptName === 'runbook-ucp-license-put') {
     const swarm = swarmOf(estate, host)?.swarm
     if (swarm) keepLicense(swarm, rest.join('\n'))
     return exit(0)
@@ -150,8 +152,8 @@ function certificates(estate: Estate, host: string): Exit {
 
 function licence(estate: Estate, host: string): Exit {
   if (!engineIsUp(estate, host)) return notFound('docker')
-  const here = nodeOf(estate, host)
-  if (here?.node.role !== 'manager')
+  const ownNode = nodeOf(estate, host)
+  if (ownNode?.node.role !== 'manager')
     return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
   const text = licenseIn(swarmOf(estate, host)?.swarm)
   if (text === undefined) return exit(0, 'none=1\nend=1\n')
@@ -163,9 +165,9 @@ function release(id: string, host: string, estate: Estate): Exit {
   if (!engineIsUp(estate, host)) return notFound('docker')
   if (nodeOf(estate, host)?.node.role !== 'manager')
     return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
-  const found = swarmOf(estate, host)?.swarm.nodes[id]
-  if (!found) return exit(1, '', `Error: No such node: ${id}\n`)
-  Reflect.deleteProperty(found.labels, HOLD)
+  const node = swarmOf(estate, host)?.swarm.nodes[id]
+  if (!node) return exit(1, '', `Error: No such node: ${id}\n`)
+  Reflect.deleteProperty(node.labels, HOLD)
   return exit(0)
 }
 

@@ -33,19 +33,19 @@ export function bootstrapper(
   host: string,
   estate: Estate,
 ): Exit | Pending | undefined {
-  const words = line.argv.slice(1)
-  const image = words[commandAt - 1] ?? ''
-  const command = words[commandAt]
+  const args = line.argv.slice(1)
+  const image = args[commandAt - 1] ?? ''
+  const command = args[commandAt]
   if (command === 'upgrade') return upgrade(line, commandAt, host, estate)
   if (command !== 'install') return undefined
-  if (!words.includes('/var/run/docker.sock:/var/run/docker.sock')) {
+  if (!args.includes('/var/run/docker.sock:/var/run/docker.sock')) {
     return fatal('unable to connect to the Docker engine: is /var/run/docker.sock mounted?')
   }
   const state = engineState(estate, host)
   if (state.containers['ucp']) return exit(125, '', conflictText())
-  if (words.includes('--tty') || words.includes('-t') || words.includes('-it'))
+  if (args.includes('--tty') || args.includes('-t') || args.includes('-it'))
     return exit(1, '', 'the input device is not a TTY\n')
-  const flags = flagsOf(words.slice(commandAt + 1))
+  const flags = flagsOf(args.slice(commandAt + 1))
   const password = line.env['UCP_ADMIN_PASSWORD'] ?? ''
   if (password.length < 8) return fatal('Your admin password must be at least 8 characters long')
   if (twinUcp(estate)) return fatal('UCP is already installed on this cluster')
@@ -83,12 +83,12 @@ function fatal(message: string): Exit {
   return exit(1, '', `${logLine('fatal', message)}\n`)
 }
 
-function flagsOf(words: readonly string[]): ReadonlyMap<string, readonly string[]> {
+function flagsOf(args: readonly string[]): ReadonlyMap<string, readonly string[]> {
   const flags = new Map<string, string[]>()
-  words.forEach((word, i) => {
+  args.forEach((word, i) => {
     if (!word.startsWith('--')) return
     const [name = '', inline] = word.split('=')
-    const next = words[i + 1]
+    const next = args[i + 1]
     flags.set(name, [...(flags.get(name) ?? []), inline ?? (next?.startsWith('--') ? '' : (next ?? ''))])
   })
   return flags
@@ -213,16 +213,16 @@ export function sha256(text: string): string {
 const UPGRADE_TAKES_MS = 240_000
 
 function upgrade(line: Line, commandAt: number, host: string, estate: Estate): Exit | Pending {
-  const words = line.argv.slice(1)
-  const image = words[commandAt - 1] ?? ''
+  const args = line.argv.slice(1)
+  const image = args[commandAt - 1] ?? ''
   const state = engineState(estate, host)
   if (state.containers['ucp']) return exit(125, '', conflictText())
   const ucp = twinUcp(estate)
   if (!ucp) return fatal('UCP is not installed on this cluster')
   if (nodeOf(estate, host)?.node.role !== 'manager') return fatal('this command must be run on a manager')
-  if (flagsOf(words.slice(commandAt + 1)).get('--id')?.[0] !== ucp.swarm)
+  if (flagsOf(args.slice(commandAt + 1)).get('--id')?.[0] !== ucp.swarm)
     return fatal('the instance id does not match the one of this cluster')
-  const flags = flagsOf(words.slice(commandAt + 1))
+  const flags = flagsOf(args.slice(commandAt + 1))
   const [, version] = imageParts(image)
   const password = line.env['UCP_ADMIN_PASSWORD'] ?? ''
   if (sha256(password) !== ucp.adminPasswordSha256)
@@ -232,8 +232,8 @@ function upgrade(line: Line, commandAt: number, host: string, estate: Estate): E
     return fatal(`unable to downgrade from ${ucp.version} to ${version}`)
   if (minor(version) > minor(ucp.version) + 1)
     return fatal(`unable to upgrade from ${ucp.version} to ${version}: minor versions cannot be skipped`)
-  const unfit = unfitUpgrade(ucp.version, version, engineVersion(estate, host))
-  if (unfit !== undefined) return fatal(unfit)
+  const blocker = unfitUpgrade(ucp.version, version, engineVersion(estate, host))
+  if (blocker !== undefined) return fatal(blocker)
   if (settingOf(ucp.toml, 'trust_configuration', 'require_content_trust') === 'true')
     return fatal('image or trust data does not exist for the upgrade images: content trust is enforced')
   const unknown = [
@@ -264,17 +264,17 @@ function finishUpgrade(estate: Estate, image: string, holdsWorkers: boolean): Ex
   ucp.version = version
   ucp.repository = repository
   const fresh = agents(repository.replace(/\/ucp$/, ''), version, estate.clockMs - INSTALL_TAKES_MS)
-  const labelled = (one: TwinAgent, is: boolean): TwinAgent => ({ ...one, labelled: { name: HOLD, is } })
-  const old = swarm.agents.filter(one => one.role === 'worker' && one.labelled?.is !== true)
+  const labelled = (agent: TwinAgent, is: boolean): TwinAgent => ({ ...agent, labelled: { name: HOLD, is } })
+  const old = swarm.agents.filter(agent => agent.role === 'worker' && agent.labelled?.is !== true)
   // A repeated upgrade must not hold back workers that were already released.
-  const again = old.some(one => one.image.endsWith(`:${version}`))
-  const held = again ? swarm.agents.filter(one => one.labelled?.is === true) : old
-  if (holdsWorkers && !again)
+  const isRepeat = old.some(agent => agent.image.endsWith(`:${version}`))
+  const held = isRepeat ? swarm.agents.filter(agent => agent.labelled?.is === true) : old
+  if (holdsWorkers && !isRepeat)
     for (const node of Object.values(swarm.nodes)) if (node.role === 'worker') node.labels[HOLD] = 'true'
   swarm.agents = holdsWorkers
     ? [
-        ...fresh.map(one => (one.role === 'worker' ? labelled(one, false) : one)),
-        ...held.map(one => labelled(one, true)),
+        ...fresh.map(agent => (agent.role === 'worker' ? labelled(agent, false) : agent)),
+        ...held.map(agent => labelled(agent, true)),
       ]
     : [...fresh]
   return exit(0, '', `${logLine('info', `Upgrade to ${version} complete`)}\n`)

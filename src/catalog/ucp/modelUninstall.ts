@@ -9,14 +9,14 @@ import { conflictText, logLine } from './logText.ts'
 const TAKES_MS = 60_000
 
 /** Simulates `uninstall-ucp`, which removes UCP from all nodes and keeps the swarm. */
-export function uninstall(words: readonly string[], host: string, estate: Estate): Exit | Pending {
+export function uninstall(args: readonly string[], host: string, estate: Estate): Exit | Pending {
   const state = engineState(estate, host)
   if (state.containers['ucp']) return exit(125, '', conflictText())
   const ucp = twinUcp(estate)
   const fatal = (message: string): Exit => exit(1, '', `${logLine('fatal', message)}\n`)
   if (!ucp) return fatal('UCP is not installed on this cluster')
   if (nodeOf(estate, host)?.node.role !== 'manager') return fatal('this command must be run on a manager')
-  if (words[words.indexOf('--id') + 1] !== ucp.swarm)
+  if (args[args.indexOf('--id') + 1] !== ucp.swarm)
     return fatal('the instance id does not match the one of this cluster')
   state.containers['ucp'] = {
     image: `${ucp.repository}:${ucp.version}`,
@@ -25,7 +25,7 @@ export function uninstall(words: readonly string[], host: string, estate: Estate
     exitCode: null,
     labels: {},
   }
-  return { tookMs: TAKES_MS, finish: now => finish(now, host, words.includes('--purge-config')) }
+  return { tookMs: TAKES_MS, finish: now => finish(now, host, args.includes('--purge-config')) }
 }
 
 function finish(estate: Estate, host: string, purge: boolean): Exit {
@@ -37,11 +37,12 @@ function finish(estate: Estate, host: string, purge: boolean): Exit {
   for (const name of Object.keys(estate.hosts)) {
     if (swarmOf(estate, name)?.swarm !== swarm) continue
     const { containers, volumes } = engineState(estate, name)
-    for (const one of Object.keys(containers))
-      if (one.startsWith('ucp-')) Reflect.deleteProperty(containers, one)
+    for (const resource of Object.keys(containers))
+      if (resource.startsWith('ucp-')) Reflect.deleteProperty(containers, resource)
     // The real uninstaller may leave the server certificate volume behind.
-    for (const one of Object.keys(volumes))
-      if (one.startsWith('ucp-') && one !== CERTIFICATE_VOLUME) Reflect.deleteProperty(volumes, one)
+    for (const resource of Object.keys(volumes))
+      if (resource.startsWith('ucp-') && resource !== CERTIFICATE_VOLUME)
+        Reflect.deleteProperty(volumes, resource)
   }
   Reflect.deleteProperty(estate.shared, 'ucp')
   return exit(0, '', `${logLine('info', 'UCP has been removed from this cluster successfully.')}\n`)

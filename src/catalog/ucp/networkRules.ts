@@ -38,7 +38,7 @@ export const networkPages: readonly RulePage[] = [
     severity: 'error',
     title: 'Pod and service addresses overlap',
     why: 'Kubernetes gives services addresses from 10.96.0.0/16, or from `--service-cluster-ip-range`. The same address must not be used for both.',
-    fix: 'Choose ranges that do not overlap.',
+    fix: 'Choose pod and service address ranges that do not overlap.',
     sources: ['https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/install.md'],
   },
   {
@@ -55,7 +55,7 @@ export const networkPages: readonly RulePage[] = [
     severity: 'error',
     title: 'Not a valid address range',
     why: 'A range is written as its first address and the number of fixed bits, as in 192.168.0.0/16.',
-    fix: 'Correct it as the message says.',
+    fix: 'Correct `ucp.podCidr` as the message suggests.',
   },
   {
     code: 'RB0707',
@@ -69,9 +69,9 @@ export const networkPages: readonly RulePage[] = [
   {
     code: 'RB0709',
     severity: 'error',
-    title: 'A port that UCP needs for itself',
+    title: 'The controller port is reserved by another UCP component',
     why: 'UCP listens on fixed ports of every node: 2376, 2377, 6443, 6444, 7946, 9099, 10250 and 12376 to 12390; from 3.3 also on 9091 and 9094, from 3.7 also on 9055, 9100 and 10248.',
-    fix: 'Choose another port.',
+    fix: 'Set `ucp.controllerPort` to a port that UCP does not reserve.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/system-requirements.md',
       'https://docs.mirantis.com/mke/3.7/install/predeployment/configure-networking/open-ports.html',
@@ -80,9 +80,9 @@ export const networkPages: readonly RulePage[] = [
   {
     code: 'RB0711',
     severity: 'error',
-    title: "On Azure pods live in the hosts' subnet",
+    title: 'On Azure, the pod range must match the subnet of the hosts',
     why: 'With `--cloud-provider=Azure` pods get addresses of the virtual network, and all nodes have to be in one subnet. `ucp.podCidr` must be the range of that subnet.',
-    fix: 'Write the range of the subnet that the hosts are in.',
+    fix: 'Set `ucp.podCidr` to the subnet of the hosts.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/cloudproviders/install-on-azure.md',
@@ -101,7 +101,7 @@ export const networkPages: readonly RulePage[] = [
     code: 'RB0713',
     severity: 'warning',
     title: '--data-path-addr is the address of one host',
-    why: 'Each node needs its own interface for the traffic of containers. An address can be right on one node only, so the others join without it and use the one that they are reached by.',
+    why: 'Each node needs its own interface for the traffic of containers. An IP address is valid on only one node, so the other nodes ignore the flag and use their advertised address.',
     fix: 'Write the name of the interface, as in `--data-path-addr=eth1`, which has to be the same on all nodes.',
     acceptable: true,
     sources: ['https://docs.docker.com/reference/cli/docker/swarm/join/'],
@@ -138,14 +138,14 @@ export function dataInterface({ extraFlags }: UcpSpec): string | undefined {
 }
 
 function dataPath(ucp: UcpSpec): readonly Finding[] {
-  const given = flagValue(ucp.extraFlags, '--data-path-addr')
-  const several = ucp.managers.length + ucp.workers.length > 1
-  if (given === undefined || dataInterface(ucp) !== undefined || !several) return []
+  const flag = flagValue(ucp.extraFlags, '--data-path-addr')
+  const hasSeveralNodes = ucp.managers.length + ucp.workers.length > 1
+  if (flag === undefined || dataInterface(ucp) !== undefined || !hasSeveralNodes) return []
   return [
     find(
       'RB0713',
-      ['ucp', 'extraFlags', given.index],
-      `${given.value} is an address of one host; the other nodes would send by another way`,
+      ['ucp', 'extraFlags', flag.index],
+      `${flag.value} is an address of one host; the other nodes would use a different interface for container traffic`,
       'write the name of the interface, as in --data-path-addr=eth1',
     ),
   ]
@@ -211,13 +211,18 @@ function podRange({ hosts, docker }: Topology, ucp: UcpSpec): readonly Finding[]
         'RB0702',
         path,
         `pods (${ucp.podCidr}) overlap the swarm's pool ${swarmPool}: the installation would hang`,
-        'choose a range outside it, as the default 192.168.0.0/16',
+        'choose a range outside that pool, such as the default 192.168.0.0/16',
       ),
     )
   const services = flagValue(ucp.extraFlags, '--service-cluster-ip-range')?.value ?? serviceRangeDefault
   if (clashes(services))
     findings.push(
-      find('RB0703', path, `pods (${ucp.podCidr}) overlap the services (${services})`, 'keep the two apart'),
+      find(
+        'RB0703',
+        path,
+        `pods (${ucp.podCidr}) overlap the services (${services})`,
+        'choose pod and service ranges that do not overlap',
+      ),
     )
   const bridge = bridges.find(clashes)
   if (bridge !== undefined)
@@ -241,7 +246,9 @@ export function hostsInOverlays({ hosts, docker, dtr, swarm }: Topology): readon
     const address = hosts[name]?.address ?? ''
     const ip = parseIpv4(address)
     const range =
-      ip === undefined ? undefined : ranges.find(one => contains(parseCidr(one) ?? { base: 0, bits: 32 }, ip))
+      ip === undefined
+        ? undefined
+        : ranges.find(cidr => contains(parseCidr(cidr) ?? { base: 0, bits: 32 }, ip))
     return range === undefined
       ? []
       : [
@@ -265,7 +272,7 @@ function controllerPort(ucp: UcpSpec): readonly Finding[] {
       'RB0709',
       ['ucp', 'controllerPort'],
       `port ${ucp.controllerPort} is UCP's own (${use})`,
-      'choose another, as the default 443',
+      'choose another port, such as the default 443',
     ),
   ]
 }

@@ -3,7 +3,6 @@ import type { Check, Command, HostName, Value } from '../../plan/step.ts'
 import type { CertificateSpec, UcpSpec } from '../../playbook/topology.ts'
 import { fieldsOf, isMissing, textArg } from '../os/text.ts'
 
-
 /** Prints the digests of the certificate files and whether the controller on port $1 serves that certificate. */
 export const OWN_CERTIFICATE = `command -v openssl >/dev/null || { echo 'there is no openssl on this host' >&2; exit 3; }
 folder=$(LC_ALL=C docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
@@ -50,13 +49,13 @@ export const ownCertificate: Fact<{
   }),
   parse(exit) {
     if (exit.code !== 3 && (isMissing(exit, 'docker') || /[Nn]o such volume/.test(exit.stderr))) return null
-    const seen = fieldsOf(exit.stdout)
-    if (exit.code !== 0 || seen.get('end') !== '1') return undefined
-    const served = seen.get('served') ?? 'none'
+    const fields = fieldsOf(exit.stdout)
+    if (exit.code !== 0 || fields.get('end') !== '1') return undefined
+    const served = fields.get('served') ?? 'none'
     return {
-      ca: seen.get('ca.pem') ?? null,
-      cert: seen.get('cert.pem') ?? null,
-      key: seen.get('key.pem') === 'yes',
+      ca: fields.get('ca.pem') ?? null,
+      cert: fields.get('cert.pem') ?? null,
+      key: fields.get('key.pem') === 'yes',
       served: served === 'none' ? served : served === 'yes',
     }
   },

@@ -9,12 +9,12 @@ import { sha256 } from './modelBootstrapper.ts'
 
 /** Simulates certificate replacement. A controller serves the files that it loaded at its last start. */
 export const ownCertificateModel: Model = (line, host, estate) => {
-  const [program, ...words] = line.argv
-  const named = program === 'sh' && words[0] === '-c' ? (words[2] ?? '') : ''
-  if (named === 'runbook-ucp-owncertificate') return own(estate, host, words[3] ?? '')
-  if (named === 'runbook-ucp-certificate-keep') return keep(estate, host, words[3] ?? '')
-  if (named === 'runbook-ucp-certificate-back') return back(estate, host, words[3] ?? '')
-  if (program === 'docker' && words[0] === 'restart' && words.at(-1) === 'ucp-controller')
+  const [program, ...args] = line.argv
+  const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
+  if (scriptName === 'runbook-ucp-owncertificate') return own(estate, host, args[3] ?? '')
+  if (scriptName === 'runbook-ucp-certificate-keep') return keep(estate, host, args[3] ?? '')
+  if (scriptName === 'runbook-ucp-certificate-back') return back(estate, host, args[3] ?? '')
+  if (program === 'docker' && args[0] === 'restart' && args.at(-1) === 'ucp-controller')
     return restart(estate, host)
   return undefined
 }
@@ -23,8 +23,8 @@ const names = ['ca.pem', 'cert.pem', 'key.pem']
 
 /** Returns a manager's certificate files. Managers that joined later have the files from the installation. */
 function filesOn(estate: Estate, host: string): { readonly [name: string]: string } | undefined {
-  const found = peekEngine(estate, host).volumes[CERTIFICATE_VOLUME]?.files
-  if (found !== undefined) return found
+  const files = peekEngine(estate, host).volumes[CERTIFICATE_VOLUME]?.files
+  if (files !== undefined) return files
   return controllerOn(estate, host) === undefined ? undefined : ownOf(estate)
 }
 
@@ -44,13 +44,13 @@ function own(estate: Estate, host: string, port: string): Exit {
   if (!engineIsUp(estate, host)) return notFound('docker')
   const files = filesOn(estate, host)
   if (!files) return exit(1, '\n', `Error: No such volume: ${CERTIFICATE_VOLUME}\n`)
-  const found = controllerOn(estate, host)
-  const serves = found?.ucp.served?.[host] ?? sha256(ownOf(estate)['cert.pem'] ?? '')
-  const isThere = found !== undefined && String(found.ucp.controllerPort) === port
+  const controller = controllerOn(estate, host)
+  const servedDigest = controller?.ucp.served?.[host] ?? sha256(ownOf(estate)['cert.pem'] ?? '')
+  const isListening = controller !== undefined && String(controller.ucp.controllerPort) === port
   const lines = names
     .slice(0, 2)
     .flatMap(name => (files[name] === undefined ? [] : [`${name}=${sha256(files[name])}`]))
-  const served = !isThere ? 'none' : sha256(files['cert.pem'] ?? '') === serves ? 'yes' : 'no'
+  const served = !isListening ? 'none' : sha256(files['cert.pem'] ?? '') === servedDigest ? 'yes' : 'no'
   return exit(
     0,
     [...lines, ...(files['key.pem'] ? ['key.pem=yes'] : []), `served=${served}`, 'end=1\n'].join('\n'),
@@ -61,20 +61,23 @@ function keep(estate: Estate, host: string, tag: string): Exit {
   const files = filesOn(estate, host)
   if (!files) return exit(1, '\n', `Error: No such volume: ${CERTIFICATE_VOLUME}\n`)
   const volumes = engineState(estate, host).volumes
-  const own = (volumes[CERTIFICATE_VOLUME] ??= { driver: 'local', options: {}, files: { ...files } }).files
-  for (const name of Object.keys(own))
-    if (name.startsWith('.before-') && !name.startsWith(`.before-${tag}.`)) Reflect.deleteProperty(own, name)
-  for (const name of names) if (own[name] !== undefined) own[`.before-${tag}.${name}`] ??= own[name]
+  const volumeFiles = (volumes[CERTIFICATE_VOLUME] ??= { driver: 'local', options: {}, files: { ...files } })
+    .files
+  for (const name of Object.keys(volumeFiles))
+    if (name.startsWith('.before-') && !name.startsWith(`.before-${tag}.`))
+      Reflect.deleteProperty(volumeFiles, name)
+  for (const name of names)
+    if (volumeFiles[name] !== undefined) volumeFiles[`.before-${tag}.${name}`] ??= volumeFiles[name]
   return exit(0)
 }
 
 function back(estate: Estate, host: string, tag: string): Exit {
-  const own = engineState(estate, host).volumes[CERTIFICATE_VOLUME]?.files
+  const volumeFiles = engineState(estate, host).volumes[CERTIFICATE_VOLUME]?.files
   for (const name of names) {
-    const kept = own?.[`.before-${tag}.${name}`]
-    if (own === undefined || kept === undefined)
+    const kept = volumeFiles?.[`.before-${tag}.${name}`]
+    if (volumeFiles === undefined || kept === undefined)
       return exit(1, '', `what was there before ${tag} is not kept\n`)
-    own[name] = kept
+    volumeFiles[name] = kept
   }
   return exit(0)
 }

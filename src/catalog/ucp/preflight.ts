@@ -54,17 +54,17 @@ export function asks(topology: Topology): readonly FactRef[] {
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   const { ucp } = topology
   if (!ucp) return []
-  const through = founder(ucp, facts)
+  const primary = founder(ucp, facts)
   return settle(topology, pages, [
     ...haltedNodes(topology, facts),
-    ...foreignSwarms(topology, ucp, through, facts),
-    ...atOdds(topology, ucp, through, facts),
-    ...versions(topology, ucp, through, facts),
+    ...foreignSwarms(topology, ucp, primary, facts),
+    ...atOdds(topology, ucp, primary, facts),
+    ...versions(topology, ucp, primary, facts),
     ...upgradeFindings(topology, facts),
     ...leftovers(ucp, facts),
     ...minimums(topology, ucp, facts),
-    ...login(topology, ucp, through, facts),
-    ...address(topology, through),
+    ...login(topology, ucp, primary, facts),
+    ...address(topology, primary),
     ...drained(topology, ucp, facts),
     ...lastBridge(topology, ucp, facts),
     ...newcomers(topology, ucp, facts),
@@ -74,33 +74,33 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
 /** Code of the finding that an operator accepts to confirm that verified backups exist. */
 const BACKUP = 'RB0830'
 
-function versions(topology: Topology, ucp: UcpSpec, through: HostName, facts: Facts): readonly Finding[] {
+function versions(topology: Topology, ucp: UcpSpec, primary: HostName, facts: Facts): readonly Finding[] {
   const from = runningVersion(ucp, facts)
   const path = ['ucp', 'version']
   const newer = [...ucp.managers, ...ucp.workers].flatMap((host): readonly Finding[] => {
     const version = versionOn(host, facts)
     if (version === undefined || compareVersions(version, ucp.version) <= 0) return []
     const message = `${host} runs UCP ${version}, the playbook wants ${ucp.version}`
-    const help = `write ${version}: there is no way back from a version`
+    const help = `write ${version}: UCP cannot be downgraded`
     return [{ code: 'RB0841', severity: 'error', message, path, host, help }]
   })
-  const way = wayOf(ucp, facts)
-  if (newer.length > 0 || from === undefined || way === undefined) return newer
-  if (way.kind === 'no-station')
+  const route = wayOf(ucp, facts)
+  if (newer.length > 0 || from === undefined || route === undefined) return newer
+  if (route.kind === 'no-station')
     return [
       {
         code: 'RB0849',
         severity: 'error',
-        message: `from UCP ${from} to ${ucp.version} the way leads over ${way.line}, and which of its versions to take is not known`,
+        message: `from UCP ${from} to ${ucp.version} the way leads over ${route.line}, for which runbook knows no release`,
         path,
-        help: `write a version of ${way.line}, apply, then write ${ucp.version}`,
+        help: `write a version of ${route.line}, apply, then write ${ucp.version}`,
       },
     ]
-  if (way.kind !== 'hops' || way.versions.length === 0) return []
-  const wantsOwn = way.versions.some(version => compareVersions(version, '3.3.0') >= 0)
-  const forced = ucp.upgrade?.forceRecentBackup === true || !wantsOwn
+  if (route.kind !== 'hops' || route.versions.length === 0) return []
+  const needsUcpBackup = route.versions.some(version => compareVersions(version, '3.3.0') >= 0)
+  const forced = ucp.upgrade?.forceRecentBackup === true || !needsUcpBackup
   return [
-    ...(trustOf(ucp, through, facts) === true && trustSwitchedOff(ucp) === undefined
+    ...(trustOf(ucp, primary, facts) === true && trustSwitchedOff(ucp) === undefined
       ? [
           {
             code: 'RB0832',
@@ -115,7 +115,7 @@ function versions(topology: Topology, ucp: UcpSpec, through: HostName, facts: Fa
       {
         code: BACKUP,
         severity: 'error',
-        message: `UCP goes from ${[from, ...way.versions].join(' to ')}, and nothing leads back but a backup`,
+        message: `UCP goes from ${[from, ...route.versions].join(' to ')}, and nothing leads back but a backup`,
         path,
         help: `back up swarm and UCP, verify both, then accept ${BACKUP} with where they are as the reason${forced ? '' : '; UCP 3.3 and later looks for a recent backup of its own: see ucp.upgrade.forceRecentBackup'}`,
       },
@@ -163,13 +163,13 @@ function login(topology: Topology, ucp: UcpSpec, host: HostName, facts: Facts): 
 }
 
 function address(topology: Topology, host: HostName): readonly Finding[] {
-  const given = topology.hosts[host]?.address ?? ''
-  if (isAddress(given)) return []
+  const configured = topology.hosts[host]?.address ?? ''
+  if (isAddress(configured)) return []
   return [
     {
       code: 'RB0847',
       severity: 'error',
-      message: `the address of ${host}, where UCP is installed, is the name '${given}' and not an IP address`,
+      message: `the address of ${host}, where UCP is installed, is the name '${configured}' and not an IP address`,
       path: ['hosts', host, 'address'],
       host,
       help: 'write the IP address under which the other hosts reach it',

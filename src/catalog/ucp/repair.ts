@@ -112,11 +112,11 @@ export const etcd: Fact = {
   scope: 'cluster',
   probe: () => ({ argv: ['sh', '-c', ETCD_HEALTH, 'runbook-ucp-etcd-health'] }),
   parse({ code, stdout, stderr }) {
-    const said = `${stdout}\n${stderr}`
-    if (/No such container|is not running/.test(said) || code === 127) return null
-    if (code === 0 && /^cluster is healthy\s*$|^\S+ is healthy: /m.test(said)) return { healthy: true }
-    return /^cluster is (unhealthy|unavailable|degraded)|^\S+ is unhealthy: /m.test(said) ||
-      /cluster may be unhealthy|etcd cluster is unavailable|deadline exceeded/.test(said)
+    const output = `${stdout}\n${stderr}`
+    if (/No such container|is not running/.test(output) || code === 127) return null
+    if (code === 0 && /^cluster is healthy\s*$|^\S+ is healthy: /m.test(output)) return { healthy: true }
+    return /^cluster is (unhealthy|unavailable|degraded)|^\S+ is unhealthy: /m.test(output) ||
+      /cluster may be unhealthy|etcd cluster is unavailable|deadline exceeded/.test(output)
       ? { healthy: false }
       : undefined
   },

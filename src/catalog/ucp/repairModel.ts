@@ -20,10 +20,10 @@ export function repairScript(
     return undefined
   if (!engineIsUp(estate, host)) return notFound('docker')
   if (name === 'runbook-ucp-clear') return clear(host, estate, sweep)
-  const found = swarmOf(estate, host)
-  if (!found || nodeOf(estate, host)?.node.role !== 'manager' || !hasQuorum(estate, found.swarm))
+  const membership = swarmOf(estate, host)
+  if (!membership || nodeOf(estate, host)?.node.role !== 'manager' || !hasQuorum(estate, membership.swarm))
     return exit(1, '', 'Error response from daemon: The swarm does not have a leader.\n')
-  const alone = (database: 'etcd' | 'auth', tookMs: number): Pending => ({
+  const repairDatabase = (database: 'etcd' | 'auth', tookMs: number): Pending => ({
     tookMs,
     finish: now => {
       const ucp = twinUcp(now)
@@ -32,23 +32,25 @@ export function repairScript(
       return exit(0)
     },
   })
-  return name === 'runbook-ucp-etcd-alone' ? alone('etcd', ETCD_TAKES_MS) : alone('auth', AUTH_TAKES_MS)
+  return name === 'runbook-ucp-etcd-alone'
+    ? repairDatabase('etcd', ETCD_TAKES_MS)
+    : repairDatabase('auth', AUTH_TAKES_MS)
 }
 
 function clear(host: string, estate: Estate, sweep: (estate: Estate, host: string) => Exit): Exit {
-  const left = leaveOld(host, estate)
-  return left.stdout === '' ? sweep(estate, host) : left
+  const leaveResult = leaveOld(host, estate)
+  return leaveResult.stdout === '' ? sweep(estate, host) : leaveResult
 }
 
 /** Simulates the etcdctl health check. Errors go to stdout, as in the real script. */
 export function etcdHealth(host: string, estate: Estate): Exit {
-  const found = swarmOf(estate, host)
+  const membership = swarmOf(estate, host)
   const container = containersOn(estate, host)['ucp-kv']
   if (!engineIsUp(estate, host) || !container) return exit(1, 'Error: No such container: ucp-kv\n')
   if (container.exitCode !== null || container.startsMs > estate.clockMs)
     return exit(1, 'Error response from daemon: Container ucp-kv is not running\n')
   const ucp = twinUcp(estate)
-  const healthy = found !== undefined && hasQuorum(estate, found.swarm) && ucp?.stale?.etcd !== true
+  const healthy = membership !== undefined && hasQuorum(estate, membership.swarm) && ucp?.stale?.etcd !== true
   return healthy
     ? exit(
         0,

@@ -13,7 +13,7 @@ const sizingPages: readonly RulePage[] = [
     severity: 'warning',
     title: 'Only UCP or only the registry is highly available',
     why: 'The smallest layout that survives the loss of any host has 3 dedicated managers and 3 dedicated registry workers.',
-    fix: 'Have three of both, or accept the finding with a reason.',
+    fix: 'Use three managers and three registry replicas, or accept the finding with a reason.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',

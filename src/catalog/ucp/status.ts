@@ -10,12 +10,12 @@ import { askLicense, askNode, askPing, askWebCertificate, versionOn } from './fa
 export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { ucp } = topology
   if (!ucp) return []
-  const through = founder(ucp, facts)
+  const primary = founder(ucp, facts)
   return [
     ...ucp.managers.map(host => managerRow(ucp, host, facts)),
-    ...ucp.workers.map(host => workerRow(ucp, host, through, facts)),
+    ...ucp.workers.map(host => workerRow(ucp, host, primary, facts)),
     ...ucp.managers.flatMap(host => certificateRow(ucp, host, facts)),
-    ...(ucp.license ? [licenseRow(through, facts)] : []),
+    ...(ucp.license ? [licenseRow(primary, facts)] : []),
   ]
 }
 
@@ -39,8 +39,8 @@ function managerRow(ucp: UcpSpec, host: HostName, facts: Facts): StatusRow {
     : { item, host, state: 'degraded', detail: `${version}, wanted ${ucp.version}` }
 }
 
-function workerRow(ucp: UcpSpec, host: HostName, through: HostName, facts: Facts): StatusRow {
-  const row = nodeRow('UCP worker', host, through, facts)
+function workerRow(ucp: UcpSpec, host: HostName, primary: HostName, facts: Facts): StatusRow {
+  const row = nodeRow('UCP worker', host, primary, facts)
   if (!row.detail.startsWith('ready')) return row
   const version = versionOn(host, facts)
   if (version === undefined) return { ...row, state: 'degraded', detail: 'ready, without UCP' }
@@ -51,12 +51,12 @@ function workerRow(ucp: UcpSpec, host: HostName, through: HostName, facts: Facts
   }
 }
 
-function licenseRow(through: HostName, facts: Facts): StatusRow {
+function licenseRow(primary: HostName, facts: Facts): StatusRow {
   const item = 'UCP licence'
-  const seen = heardOf(isLicensed(through), facts)
-  if (seen === undefined) return { item, state: 'unknown', detail: 'could not be told' }
-  if (seen === null) return { item, state: 'absent', detail: 'none is stored in the swarm' }
-  const endsAt = answerTo(askLicense(through), facts)?.expires
+  const stored = heardOf(isLicensed(primary), facts)
+  if (stored === undefined) return { item, state: 'unknown', detail: 'could not be told' }
+  if (stored === null) return { item, state: 'absent', detail: 'none is stored in the swarm' }
+  const endsAt = answerTo(askLicense(primary), facts)?.expires
   return endsAt !== undefined
     ? { item, state: 'ok', detail: `ends ${endsAt.slice(0, 10)}`, endsAt }
     : { item, state: 'ok', detail: 'stored in the swarm; when it ends could not be told' }
@@ -64,9 +64,9 @@ function licenseRow(through: HostName, facts: Facts): StatusRow {
 
 /** Returns a status row with the expiry of a manager's web certificate, or no row if the expiry is unknown. */
 function certificateRow(ucp: UcpSpec, host: HostName, facts: Facts): readonly StatusRow[] {
-  const seen = answerTo(askWebCertificate(ucp, host), facts)
-  if (!seen) return []
-  const { expires, missing } = seen
+  const certificate = answerTo(askWebCertificate(ucp, host), facts)
+  if (!certificate) return []
+  const { expires, missing } = certificate
   const lacks = missing.length > 0
   const detail = `ends ${expires.slice(0, 10)}${lacks ? `, lacks ${missing.join(', ')}` : ''}`
   return [{ item: 'UCP certificate', host, state: lacks ? 'degraded' : 'ok', detail, endsAt: expires }]

@@ -14,10 +14,10 @@ export function trustOf(ucp: UcpSpec, manager: HostName, facts: Facts): boolean 
 
 /** Checks that content trust is off, since it would reject the images of an upgrade. */
 export function trustIsOff(ucp: UcpSpec, manager: HostName, facts: Facts): Check {
-  const said = trustOf(ucp, manager, facts) !== undefined
+  const isSet = trustOf(ucp, manager, facts) !== undefined
   return {
     ...askConfig(ucp, manager, SECTION),
-    is: said ? { login: 'ok', settings: { [KEY]: false } } : { login: 'ok' },
+    is: isSet ? { login: 'ok', settings: { [KEY]: false } } : { login: 'ok' },
   }
 }
 

@@ -23,17 +23,17 @@ export const converge: Play = ({ topology, facts, after }) => {
   const spec = topology.swarm && takingPart(topology.swarm, facts)
   if (!spec) return []
   const first = founder(spec, facts)
-  const struck = strikeOff({ topology, facts }, after)
+  const removalSteps = strikeOff({ topology, facts }, after)
   const init = initStep(
     topology,
     spec,
     first,
-    struck.length > 0 ? struck.slice(-1).map(one => one.id) : after,
+    removalSteps.length > 0 ? removalSteps.slice(-1).map(step => step.id) : after,
   )
   const members = membersSeen(spec, facts)
   const entries: Step[] = [init]
   const last = (): readonly StepId[] => entries.slice(-1).map(step => step.id)
-  for (const host of spec.managers.filter(one => one !== first)) {
+  for (const host of spec.managers.filter(manager => manager !== first)) {
     const member = members.get(host)
     entries.push(
       member?.role === 'worker' ? promote(member, first, last()) : joinManager(topology, host, first, last()),
@@ -46,28 +46,28 @@ export const converge: Play = ({ topology, facts, after }) => {
   for (const member of former) entries.push(demoteToWorker(member, first, spec.managers, last()))
   const settings = spec.autolock === undefined ? [] : [autolockStep(spec.autolock, first, last())]
   const isFormer = (host: HostName): boolean => members.get(host)?.role === 'manager'
-  for (const host of spec.workers.filter(one => !isFormer(one)))
+  for (const host of spec.workers.filter(host => !isFormer(host)))
     entries.push(joinWorker(topology, host, first, managed))
-  return [...struck, ...entries, ...nodeSteps(spec, first, entries, members), ...settings].map(step =>
+  return [...removalSteps, ...entries, ...nodeSteps(spec, first, entries, members), ...settings].map(step =>
     returning(neverLetIn(facts, step.host) ? anew(step) : step, topology, spec, first, facts),
   )
 }
 
-function joinManager(topology: Topology, host: HostName, through: HostName, needs: readonly StepId[]): Step {
-  return joinStep(topology, [host, 'manager'], through, needs, {
+function joinManager(topology: Topology, host: HostName, primary: HostName, needs: readonly StepId[]): Step {
+  return joinStep(topology, [host, 'manager'], primary, needs, {
     title: `Join ${host} as a manager`,
     section: MANAGERS,
-    goal: isManager(host, through),
+    goal: isManager(host, primary),
     withinSeconds: 300,
     takes: { p50Seconds: 10, p90Seconds: 60 },
   })
 }
 
-function joinWorker(topology: Topology, host: HostName, through: HostName, needs: readonly StepId[]): Step {
-  return joinStep(topology, [host, 'worker'], through, needs, {
+function joinWorker(topology: Topology, host: HostName, primary: HostName, needs: readonly StepId[]): Step {
+  return joinStep(topology, [host, 'worker'], primary, needs, {
     title: `Join ${host} as a worker`,
     section: WORKERS,
-    goal: isWorker(host, through),
+    goal: isWorker(host, primary),
     withinSeconds: 300,
     takes: { p50Seconds: 5, p90Seconds: 60 },
   })
@@ -100,21 +100,24 @@ function initStep(topology: Topology, spec: SwarmSpec, host: HostName, needs: re
   }
 }
 
-function autolockStep(on: boolean, host: HostName, needs: readonly StepId[]): Step {
+function autolockStep(enabled: boolean, host: HostName, needs: readonly StepId[]): Step {
   return {
     ...plain,
     id: `swarm.autolock@${host}`,
     kind: 'swarm.autolock',
-    title: on
+    title: enabled
       ? 'Have managers wait for a key whenever their engine restarts'
       : 'Let managers restart without a key',
     section: 'Swarm settings',
     host,
     needs,
     requires: isManager(host, host),
-    goal: [{ ...askSettings(host), is: { autolock: on } }],
+    goal: [{ ...askSettings(host), is: { autolock: enabled } }],
     run: [
-      { exec: { argv: ['sh', '-c', AUTOLOCK, 'runbook-docker-autolock', String(on)] }, timeoutSeconds: 60 },
+      {
+        exec: { argv: ['sh', '-c', AUTOLOCK, 'runbook-docker-autolock', String(enabled)] },
+        timeoutSeconds: 60,
+      },
     ],
     withinSeconds: 30,
     takes: { p50Seconds: 2, p90Seconds: 10 },
@@ -124,7 +127,7 @@ function autolockStep(on: boolean, host: HostName, needs: readonly StepId[]): St
 /** Returns steps that set node labels and availability, each after the node's join or role change in `entries`. */
 function nodeSteps(
   spec: SwarmSpec,
-  through: HostName,
+  primary: HostName,
   entries: readonly Step[],
   members: ReturnType<typeof membersSeen>,
 ): readonly Step[] {
@@ -134,7 +137,7 @@ function nodeSteps(
     const host = goal.find(({ fact }) => fact === 'docker.swarm')?.host
     const wanted = host === undefined ? undefined : nodes[host]
     if (host === undefined || !wanted) return []
-    const step = nodeStep(wanted, host, through, [id])
+    const step = nodeStep(wanted, host, primary, [id])
     // A new node gets its availability when it joins, so the join step may already satisfy these checks.
     const checks = step.goal.filter(({ fact }) => fact === 'docker.node')
     return [members.has(host) ? step : { ...step, mayFollow: { checks, hosts: [host] } }]
@@ -144,26 +147,26 @@ function nodeSteps(
 function nodeStep(
   { labels = {}, availability }: NodeSpec,
   host: HostName,
-  through: HostName,
+  primary: HostName,
   needs: readonly StepId[],
 ): Step {
   const names = Object.keys(labels).sort()
   const goal: readonly Check[] = [
     ...(names.length > 0
-      ? [{ fact: 'docker.nodelabels', host: through, args: { name: host }, is: { labels } }]
+      ? [{ fact: 'docker.nodelabels', host: primary, args: { name: host }, is: { labels } }]
       : []),
-    ...(availability === undefined ? [] : [nodeIs(through, host, { availability })]),
+    ...(availability === undefined ? [] : [nodeIs(primary, host, { availability })]),
   ]
   const flags = [
     ...names.flatMap(name => ['--label-add', `${name}=${labels[name] ?? ''}`]),
     ...(availability === undefined ? [] : ['--availability', availability]),
   ]
-  const update = (how: readonly string[]): Op => ({
-    exec: { argv: ['docker', 'node', 'update', ...how, nodeIdOf(host)] },
-    ...(host === through ? {} : { on: through }),
+  const update = (updateFlags: readonly string[]): Op => ({
+    exec: { argv: ['docker', 'node', 'update', ...updateFlags, nodeIdOf(host)] },
+    ...(host === primary ? {} : { on: primary }),
     timeoutSeconds: 60,
   })
-  const said = [
+  const changes = [
     ...names.map(name => `${name}=${labels[name] ?? ''}`),
     ...(availability === undefined ? [] : [`availability ${availability}`]),
   ]
@@ -171,11 +174,11 @@ function nodeStep(
     ...plain,
     id: `swarm.node@${host}`,
     kind: 'swarm.node',
-    title: `Set on node ${host}: ${said.join(', ')}`,
+    title: `Set on node ${host}: ${changes.join(', ')}`,
     section: NODES,
     host,
     needs,
-    requires: [{ fact: 'docker.swarm', host: through, is: { state: 'active', manager: true, quorum: true } }],
+    requires: [{ fact: 'docker.swarm', host: primary, is: { state: 'active', manager: true, quorum: true } }],
     goal,
     run: [update(flags)],
     withinSeconds: 30,
@@ -185,7 +188,7 @@ function nodeStep(
       ? {}
       : {
           undo: {
-            goal: [nodeIs(through, host, { availability: 'active' })],
+            goal: [nodeIs(primary, host, { availability: 'active' })],
             run: [update(['--availability', 'active'])],
             withinSeconds: 30,
           },

@@ -24,14 +24,14 @@ export function strikeOff(
   { topology, facts }: { readonly topology: Topology; readonly facts: Facts },
   after: readonly StepId[],
 ): readonly Step[] {
-  const leaving = leavingOf(topology, facts)
-  if (!leaving) return []
+  const context = leavingOf(topology, facts)
+  if (!context) return []
   return chain(
     leavers(topology, facts)
       .filter(({ alive }) => !alive)
-      .map(leaver => needs => [
-        ...(leaver.manager ? [demote(leaving, leaver, needs, LOST)] : []),
-        strike(leaving, leaver, needs, LOST),
+      .map(node => needs => [
+        ...(node.manager ? [demote(context, node, needs, LOST)] : []),
+        strike(context, node, needs, LOST),
       ]),
     after,
   )
@@ -39,17 +39,17 @@ export function strikeOff(
 
 /** Removes live nodes one at a time, managers first: demote, drain, leave, delete from the node list. */
 export const depart: Play = ({ topology, facts, after }) => {
-  const leaving = leavingOf(topology, facts)
-  if (!leaving) return []
+  const context = leavingOf(topology, facts)
+  if (!context) return []
   return chain(
     leavers(topology, facts)
       .filter(({ alive }) => alive)
-      .map(leaver => needs => [
-        ...(leaver.manager ? [demote(leaving, leaver, needs, SECTION)] : []),
-        drain(leaving, leaver, needs),
-        ...(leaver.host === undefined
-          ? [strike(leaving, leaver, needs, SECTION)]
-          : leave(leaving, leaver, leaver.host, needs)),
+      .map(node => needs => [
+        ...(node.manager ? [demote(context, node, needs, SECTION)] : []),
+        drain(context, node, needs),
+        ...(node.host === undefined
+          ? [strike(context, node, needs, SECTION)]
+          : leave(context, node, node.host, needs)),
       ]),
     after,
   )
@@ -73,16 +73,16 @@ function chain(
   return steps
 }
 
-export function isNode(through: HostName, id: string, is: Check['is']): Check {
-  return { fact: 'docker.node', host: through, args: { id }, is }
+export function isNode(primary: HostName, id: string, is: Check['is']): Check {
+  return { fact: 'docker.node', host: primary, args: { id }, is }
 }
 
-function hasDuty(through: HostName, id: string, is: Check['is']): Check {
-  return { fact: 'docker.duty', host: through, args: { id }, is }
+function hasDuty(primary: HostName, id: string, is: Check['is']): Check {
+  return { fact: 'docker.duty', host: primary, args: { id }, is }
 }
 
-export function quorate(through: HostName): Check {
-  return { fact: 'docker.swarm', host: through, is: { state: 'active', manager: true, quorum: true } }
+export function quorate(primary: HostName): Check {
+  return { fact: 'docker.swarm', host: primary, is: { state: 'active', manager: true, quorum: true } }
 }
 
 export function demote(
@@ -175,7 +175,7 @@ function leave(
   host: HostName,
   needs: readonly StepId[],
 ): readonly Step[] {
-  const isOut: Check = { fact: 'docker.swarm', host, is: { state: 'inactive' } }
+  const leftSwarmCheck: Check = { fact: 'docker.swarm', host, is: { state: 'inactive' } }
   const common = { ...plain, section: SECTION, host, needs, risk: 'irreversible' } as const
   return [
     {
@@ -188,7 +188,7 @@ function leave(
         hasDuty(through, id, { manager: false, drained: true }),
         { fact: 'docker.swarm', host, is: { state: 'active', worker: true } },
       ],
-      goal: [isOut],
+      goal: [leftSwarmCheck],
       run: [{ exec: { argv: ['docker', 'swarm', 'leave'] }, timeoutSeconds: 120 }],
       withinSeconds: 60,
       takes: { p50Seconds: 10, p90Seconds: 60 },
@@ -198,7 +198,7 @@ function leave(
       id: `${product}.strike@${host}`,
       kind: `${product}.strikeLeft`,
       title: `Remove ${name} from the swarm's list of nodes once the managers see that it left`,
-      requires: [quorate(through), isOut],
+      requires: [quorate(through), leftSwarmCheck],
       goal: [isNode(through, id, null)],
       run: [
         { await: [isNode(through, id, { state: 'down' })], withinSeconds: 180 },
@@ -214,7 +214,7 @@ function leave(
             id: `ucp.sweep@${host}`,
             kind: 'ucp.sweep',
             title: `Delete UCP's containers and volumes on ${name}, so that it can join again`,
-            requires: [isOut],
+            requires: [leftSwarmCheck],
             goal: [{ fact: 'ucp.remains', host, is: { containers: 0, volumes: 0 } }],
             run: [{ exec: { argv: ['sh', '-c', SWEEP, 'runbook-ucp-sweep'] }, timeoutSeconds: 300 }],
             withinSeconds: 60,

@@ -21,9 +21,9 @@ type Role = 'manager' | 'worker'
  * visible, because initialising a swarm then would create a second swarm.
  */
 export function takingPart<Spec extends ClusterSpec>(spec: Spec, facts: Facts): Spec | undefined {
-  const takesPart = (host: HostName): boolean => haltedAs(facts, host) === undefined
-  if (leading(spec.managers, facts).length === 0 && !spec.managers.every(takesPart)) return undefined
-  return { ...spec, managers: spec.managers.filter(takesPart), workers: spec.workers.filter(takesPart) }
+  const isAvailable = (host: HostName): boolean => haltedAs(facts, host) === undefined
+  if (leading(spec.managers, facts).length === 0 && !spec.managers.every(isAvailable)) return undefined
+  return { ...spec, managers: spec.managers.filter(isAvailable), workers: spec.workers.filter(isAvailable) }
 }
 
 export function isJoin({ kind }: Pick<Step, 'kind'>): boolean {
@@ -40,36 +40,36 @@ export function entryOf(
   readonly Availability?: string
 } {
   const address = hosts[host]?.address ?? ''
-  const reached = swarm?.advertiseAddr ?? (isAddress(address) ? address : undefined)
+  const advertised = swarm?.advertiseAddr ?? (isAddress(address) ? address : undefined)
   const availability = swarm?.nodes?.[host]?.availability
-  const data = ucp ? dataInterface(ucp) : swarm?.dataPathAddr
+  const dataPath = ucp ? dataInterface(ucp) : swarm?.dataPathAddr
   return {
-    ...(reached !== undefined && { AdvertiseAddr: reached }),
-    ...(data !== undefined && { DataPathAddr: data }),
+    ...(advertised !== undefined && { AdvertiseAddr: advertised }),
+    ...(dataPath !== undefined && { DataPathAddr: dataPath }),
     ...(availability !== undefined && { Availability: availability }),
   }
 }
 
 /** Joins through the engine API, which keeps the join token out of process arguments. */
-export function joinOp(topology: Topology, host: HostName, through: HostName, role: Role): Op {
-  const manager = { fact: { fact: 'docker.swarm', host: through }, pick: 'nodeAddr' } as const
-  const isIpv6 = topology.hosts[through]?.address.includes(':') === true
+export function joinOp(topology: Topology, host: HostName, primary: HostName, role: Role): Op {
+  const manager = { fact: { fact: 'docker.swarm', host: primary }, pick: 'nodeAddr' } as const
+  const isIpv6 = topology.hosts[primary]?.address.includes(':') === true
   const body = jsonBody({
     ListenAddr: LISTEN,
     ...entryOf(topology, host),
     RemoteAddrs: [{ join: isIpv6 ? ['[', manager, ']:2377'] : [manager, ':2377'] }],
-    JoinToken: tokenFrom(through, role),
+    JoinToken: tokenFrom(primary, role),
   })
   // The join timeout message is not a failure: the engine keeps joining in the background.
   const failsOn = String.raw`"message"\s*:\s*"(?!Timeout was reached before node joined)`
   return enginePost('/swarm/join', body, { timeoutSeconds: 60, failsOn })
 }
 
-function joinRequires(topology: Topology, host: HostName, through: HostName): readonly Check[] {
+function joinRequires(topology: Topology, host: HostName, primary: HostName): readonly Check[] {
   return [
     engineRuns(topology.docker, host),
     { fact: 'docker.swarm', host, is: { state: 'inactive' } },
-    { fact: 'docker.swarm', host: through, is: { state: 'active', manager: true, quorum: true } },
+    { fact: 'docker.swarm', host: primary, is: { state: 'active', manager: true, quorum: true } },
   ]
 }
 
@@ -77,44 +77,44 @@ function joinRequires(topology: Topology, host: HostName, through: HostName): re
 export function joinStep(
   topology: Topology,
   [host, role]: readonly [HostName, Role],
-  through: HostName,
+  primary: HostName,
   needs: readonly StepId[],
-  own: Pick<Step, 'title' | 'section' | 'goal' | 'withinSeconds' | 'takes'>,
+  details: Pick<Step, 'title' | 'section' | 'goal' | 'withinSeconds' | 'takes'>,
 ): Step {
   const section = sectionOf(topology)
   const isManager = role === 'manager'
   return {
     ...plain,
     kind: isManager ? `${section}.joinManager` : `${section}.joinWorker`,
-    ...own,
-    undo: leaves(host, through, isManager ? demoted(host, through) : []),
+    ...details,
+    undo: leaves(host, primary, isManager ? demoted(host, primary) : []),
     id: `${section}.join@${host}`,
     host,
     needs,
-    requires: joinRequires(topology, host, through),
-    run: [joinOp(topology, host, through, role)],
+    requires: joinRequires(topology, host, primary),
+    run: [joinOp(topology, host, primary, role)],
   }
 }
 
-function demoted(host: HostName, through: HostName): readonly Op[] {
+function demoted(host: HostName, primary: HostName): readonly Op[] {
   return [
-    { exec: { argv: ['docker', 'node', 'demote', nodeIdOf(host)] }, on: through, timeoutSeconds: 60 },
-    { await: [nodeIs(through, host, { role: 'worker' })], withinSeconds: 120 },
+    { exec: { argv: ['docker', 'node', 'demote', nodeIdOf(host)] }, on: primary, timeoutSeconds: 60 },
+    { await: [nodeIs(primary, host, { role: 'worker' })], withinSeconds: 120 },
   ]
 }
 
 /** Undoes a join: the host leaves the swarm, and its node is deleted once the managers list it as down. */
-function leaves(host: HostName, through: HostName, before: readonly Op[]): Change {
+function leaves(host: HostName, primary: HostName, before: readonly Op[]): Change {
   return {
     goal: [
       { fact: 'docker.swarm', host, is: { state: 'inactive' } },
-      { fact: 'docker.node', host: through, args: { name: host }, is: null },
+      { fact: 'docker.node', host: primary, args: { name: host }, is: null },
     ],
     run: [
       ...before,
       { exec: { argv: ['docker', 'swarm', 'leave'] }, timeoutSeconds: 120 },
-      { await: [nodeIs(through, host, { state: 'down' })], withinSeconds: 120 },
-      forget(through, host),
+      { await: [nodeIs(primary, host, { state: 'down' })], withinSeconds: 120 },
+      forget(primary, host),
     ],
     withinSeconds: 30,
   }

@@ -60,7 +60,7 @@ export function refound({ topology, host }: Alone, needs: readonly StepId[]): St
 
 export function forgotten(
   { topology, host }: Alone,
-  gone: readonly HostName[],
+  lostManagers: readonly HostName[],
   needs: readonly StepId[],
 ): Step {
   const section = sectionOf(topology)
@@ -68,13 +68,13 @@ export function forgotten(
     ...plain,
     id: `${section}.forget@${host}`,
     kind: `${section}.forget`,
-    title: `Remove ${gone.join(', ')} from the swarm's list of nodes; clear each disk before it joins again`,
+    title: `Remove ${lostManagers.join(', ')} from the swarm's list of nodes; clear each disk before it joins again`,
     section: ALONE,
     host,
     needs,
     requires: [leads(host)],
-    run: gone.map(name => forget(host, name)),
-    goal: [noneListed(host, gone)],
+    run: lostManagers.map(name => forget(host, name)),
+    goal: [noneListed(host, lostManagers)],
     withinSeconds: 60,
     risk: 'irreversible',
     takes: { p50Seconds: 5, p90Seconds: 30 },
@@ -86,14 +86,14 @@ export function forgotten(
  * runs at a time: two of them could revive the old swarm.
  */
 export function comesBack(
-  { topology, host: through }: Alone,
+  { topology, host: primary }: Alone,
   host: HostName,
   needs: readonly StepId[],
 ): Step {
   const { ucp } = topology
   const section = sectionOf(topology)
-  const wake = startAlsoAtBoot('docker', 300)
-  const isWell = (one: HostName): readonly Check[] => (ucp ? [isHealthy(ucp, one)] : [])
+  const startOps = startAlsoAtBoot('docker', 300)
+  const healthChecks = (manager: HostName): readonly Check[] => (ucp ? [isHealthy(ucp, manager)] : [])
   return {
     ...plain,
     id: `${section}.rejoin@${host}`,
@@ -102,27 +102,27 @@ export function comesBack(
     section: BACK,
     host,
     needs,
-    requires: [leads(through), ...isWell(through)],
+    requires: [leads(primary), ...healthChecks(primary)],
     run: [
-      ...wake,
+      ...startOps,
       { await: [engineRuns(topology.docker, host)], withinSeconds: 120 },
       clearOld(topology),
-      forget(through, host),
-      joinOp(topology, host, through, 'manager'),
+      forget(primary, host),
+      joinOp(topology, host, primary, 'manager'),
     ],
     // These checks can all be evaluated while the host's engine is still stopped.
     goal: [
       engineRuns(topology.docker, host),
-      nodeIs(through, host, {
+      nodeIs(primary, host, {
         role: 'manager',
         state: 'ready',
         reachability: 'reachable',
         doubles: 0,
       }),
-      ...isWell(host),
+      ...healthChecks(host),
     ],
     // When resuming after a timeout, a host that has joined but is slow to become healthy is not wiped again.
-    ...(ucp && { mayFollow: { checks: isWell(host), hosts: [host] } }),
+    ...(ucp && { mayFollow: { checks: healthChecks(host), hosts: [host] } }),
     // A join can take five minutes, even after the engine has reported a timeout.
     withinSeconds: 900,
     risk: 'irreversible',

@@ -11,13 +11,13 @@ const SECTION = 'Swarm managers'
 
 /** Returns the swarm's nodes by hostname, without the stale entries of rebuilt hosts. */
 export function membersSeen(spec: ClusterSpec, facts: Facts): ReadonlyMap<HostName, Node> {
-  const own = nodesSeen(spec, facts).filter(({ hostname, id }) => !isAnother(facts, hostname, id))
-  return new Map(own.map(node => [node.hostname, node]))
+  const current = nodesSeen(spec, facts).filter(({ hostname, id }) => !isAnother(facts, hostname, id))
+  return new Map(current.map(node => [node.hostname, node]))
 }
 
-export function promote({ hostname: host, id }: Node, through: HostName, needs: readonly StepId[]): Step {
-  const turn = (verb: 'promote' | 'demote') =>
-    ({ exec: { argv: ['docker', 'node', verb, id] }, on: through, timeoutSeconds: 60 }) as const
+export function promote({ hostname: host, id }: Node, primary: HostName, needs: readonly StepId[]): Step {
+  const roleChangeOp = (verb: 'promote' | 'demote') =>
+    ({ exec: { argv: ['docker', 'node', verb, id] }, on: primary, timeoutSeconds: 60 }) as const
   return {
     ...plain,
     id: `swarm.promote@${host}`,
@@ -27,26 +27,26 @@ export function promote({ hostname: host, id }: Node, through: HostName, needs: 
     host,
     needs,
     // Allow a minute, because the node's engine may have just been started.
-    requires: [quorate(through), { ...isNode(through, id, { state: 'ready' }), withinSeconds: 60 }],
-    goal: isManager(host, through),
-    run: [turn('promote')],
+    requires: [quorate(primary), { ...isNode(primary, id, { state: 'ready' }), withinSeconds: 60 }],
+    goal: isManager(host, primary),
+    run: [roleChangeOp('promote')],
     withinSeconds: 300,
     takes: { p50Seconds: 5, p90Seconds: 60 },
-    undo: { goal: isWorker(host, through), run: [turn('demote')], withinSeconds: 120 },
+    undo: { goal: isWorker(host, primary), run: [roleChangeOp('demote')], withinSeconds: 120 },
   }
 }
 
 export function demoteToWorker(
   { hostname: host, id }: Node,
-  through: HostName,
+  primary: HostName,
   managers: readonly HostName[],
   needs: readonly StepId[],
 ): Step {
   const node = { id, name: host, manager: true, alive: true, host, why: 'unwanted' } as const
-  const step = demote({ product: 'swarm', through, others: managers }, node, needs, SECTION)
+  const step = demote({ product: 'swarm', through: primary, others: managers }, node, needs, SECTION)
   return {
     ...step,
     title: `Demote the manager ${host} to a worker`,
-    goal: [...step.goal, ...isWorker(host, through)],
+    goal: [...step.goal, ...isWorker(host, primary)],
   }
 }

@@ -41,10 +41,10 @@ const SETTINGS = 'UCP settings'
  * Installs or upgrades UCP, joins the other managers one by one and the workers in parallel, then applies the licence
  * and settings. Each host waits only for its own images.
  */
-export const converge: Play = ({ topology, facts: seen, after }) => {
+export const converge: Play = ({ topology, facts: observed, after }) => {
   if (!topology.ucp) return []
-  const climb = climbOf(topology, seen)
-  const facts = climb?.facts ?? seen
+  const climb = climbOf(topology, observed)
+  const facts = climb?.facts ?? observed
   const first = founder(topology.ucp, facts)
   const isStuck = (host: HostName): boolean => neverLetIn(facts, host)
   const ucp = takingPart(topology.ucp, facts)
@@ -55,14 +55,14 @@ export const converge: Play = ({ topology, facts: seen, after }) => {
     ucp.certificates && !stands(ucp, facts)
       ? [certificatesStep(ucp.certificates, certificateHolder(ucp, facts) ?? first, beginning)]
       : []
-  const struck = strikeOff({ topology, facts }, after)
-  const steps: Step[] = [...struck, ...certificates]
-  const before = [...certificates, ...struck.slice(-1)].map(step => step.id)
+  const removalSteps = strikeOff({ topology, facts }, after)
+  const steps: Step[] = [...removalSteps, ...certificates]
+  const before = [...certificates, ...removalSteps.slice(-1)].map(step => step.id)
   const opening = before.length > 0 ? before : after
   // Content trust would reject the new images, so it is disabled before upgrading if the playbook says so.
-  const way = wayOf(ucp, facts)
-  const rises = way?.kind === 'hops' && way.versions.length > 0
-  const trust = rises || climb ? trustOffSteps(ucp, first, facts, opening) : []
+  const upgradeRoute = wayOf(ucp, facts)
+  const isUpgrade = upgradeRoute?.kind === 'hops' && upgradeRoute.versions.length > 0
+  const trust = isUpgrade || climb ? trustOffSteps(ucp, first, facts, opening) : []
   // A combined engine, UCP and DTR upgrade already contains these steps.
   if (!climb) steps.push(...trust)
   const upgrades = upgrade(
@@ -70,11 +70,11 @@ export const converge: Play = ({ topology, facts: seen, after }) => {
     topology.ucp,
     facts,
     first,
-    trust.length > 0 && !climb ? trust.map(one => one.id) : opening,
+    trust.length > 0 && !climb ? trust.map(step => step.id) : opening,
   )
   // Node removal and upgrade steps already wait for the images of all hosts.
   const images = (host: HostName): readonly StepId[] =>
-    upgrades.length > 0 || struck.length > 0 ? [] : (fetched.of.get(host) ?? [])
+    upgrades.length > 0 || removalSteps.length > 0 ? [] : (fetched.of.get(host) ?? [])
   // An existing older UCP is upgraded instead of installed.
   const founding =
     upgrades.length > 0
@@ -98,10 +98,10 @@ export const converge: Play = ({ topology, facts: seen, after }) => {
   const scheduling = topology.dtr ? [schedulingStep(ucp, first, settled)] : []
   const set = scheduling.length > 0 ? scheduling.map(step => step.id) : settled
   steps.push(...scheduling, ...sanSteps(ucp, facts, first, set), ...recertifySteps(topology, ucp, facts, set))
-  const done = new Set(trust.map(one => one.id))
+  const done = new Set(trust.map(step => step.id))
   steps.push(
     ...configSteps(ucp, first, topology.dtr !== undefined, [steps.at(-1)?.id ?? last]).filter(
-      one => !done.has(one.id),
+      step => !done.has(step.id),
     ),
   )
   // DTR images may still be downloading while a host installs or joins UCP.
@@ -188,13 +188,13 @@ function managerStep(
   topology: Topology,
   ucp: UcpSpec,
   host: HostName,
-  through: HostName,
+  primary: HostName,
   needs: readonly StepId[],
 ): Step {
-  return joinStep(topology, [host, 'manager'], through, needs, {
+  return joinStep(topology, [host, 'manager'], primary, needs, {
     title: `Join ${host} as a manager and wait until its UCP is healthy`,
     section: MANAGERS,
-    goal: managerChecks(ucp, host, through),
+    goal: managerChecks(ucp, host, primary),
     withinSeconds: 600,
     takes: { p50Seconds: 120, p90Seconds: 300 },
   })
@@ -204,13 +204,13 @@ function workerStep(
   topology: Topology,
   ucp: UcpSpec,
   host: HostName,
-  through: HostName,
+  primary: HostName,
   needs: readonly StepId[],
 ): Step {
-  return joinStep(topology, [host, 'worker'], through, needs, {
+  return joinStep(topology, [host, 'worker'], primary, needs, {
     title: `Join ${host} as a worker`,
     section: WORKERS,
-    goal: workerChecks(ucp, host, through),
+    goal: workerChecks(ucp, host, primary),
     withinSeconds: 300,
     takes: { p50Seconds: 30, p90Seconds: 180 },
   })

@@ -43,7 +43,7 @@ export function recertifySteps(
   if (!certificates || !stands(ucp, facts)) return []
   if ((topology.dtr?.replicas.length ?? 0) > 0 && ofAnotherAuthority(ucp, facts).length > 0) return []
   const steps: Step[] = []
-  for (const host of ucp.managers.filter(one => runsOn(facts, one))) {
+  for (const host of ucp.managers.filter(manager => runsOn(facts, manager))) {
     const last = steps.at(-1)
     steps.push(recertify(topology, ucp, certificates, facts, host, last ? [last.id] : after))
   }
@@ -61,8 +61,8 @@ export function recertify(
 ): Step {
   const { ca, cert, key } = certificates
   const tag = cert.sha256.slice(0, 12)
-  const out = takeOut(topology, facts, host, ['ucp'])
-  const back = putBack(topology, facts, host, ['ucp'])
+  const drainOps = takeOut(topology, facts, host, ['ucp'])
+  const enableOps = putBack(topology, facts, host, ['ucp'])
   const put = (
     name: 'ca.pem' | 'cert.pem' | 'key.pem',
     content: Parameters<typeof certificatePut>[1],
@@ -75,10 +75,10 @@ export function recertify(
   const isDone = renewed.every(check => holds(check, facts))
   const goal = [...renewed, ...(isDone ? [] : isBackInService(topology, facts, host, ['ucp']))]
   const restart: readonly Op[] = [
-    ...out,
+    ...drainOps,
     { exec: restartCommand, timeoutSeconds: 120 },
     { await: [isHealthy(ucp, host)], withinSeconds: 600 },
-    ...back,
+    ...enableOps,
   ]
   const undo = undoOf(ucp, facts, host, tag, restart)
   return {
@@ -89,7 +89,7 @@ export function recertify(
     section: 'UCP settings',
     host,
     needs,
-    requires: ucp.managers.map(one => isHealthy(ucp, one)),
+    requires: ucp.managers.map(manager => isHealthy(ucp, manager)),
     goal,
     run: [
       ...waitForPeers(topology, facts, host, ['ucp']),
@@ -114,9 +114,9 @@ function undoOf(
   tag: string,
   restart: readonly Op[],
 ): Change | undefined {
-  const seen = answerTo(askOwnCertificate(ucp, host), facts)
-  if (!seen?.cert || seen.served !== true) return undefined
-  const before: Check = { ...askOwnCertificate(ucp, host), is: seen }
+  const current = answerTo(askOwnCertificate(ucp, host), facts)
+  if (!current?.cert || current.served !== true) return undefined
+  const before: Check = { ...askOwnCertificate(ucp, host), is: current }
   return {
     goal: [before, isHealthy(ucp, host)],
     run: [{ exec: backCommand(tag), timeoutSeconds: 60 }, ...restart],

@@ -16,7 +16,7 @@ const OWN = 'scheduling_configuration.enable_admin_ucp_scheduling'
 /** Returns one step per key in `ucp.config`. The steps run in sequence because each rewrites the whole document. */
 export function configSteps(
   ucp: UcpSpec,
-  through: HostName,
+  primary: HostName,
   hasDtr: boolean,
   after: readonly StepId[],
 ): readonly Step[] {
@@ -28,14 +28,14 @@ export function configSteps(
       const toml = typeof value === 'string' ? JSON.stringify(value) : String(value)
       steps.push({
         ...plain,
-        id: `ucp.config@${through}:${section}.${key}`,
+        id: `ucp.config@${primary}:${section}.${key}`,
         kind: 'ucp.config',
         title: `Set ${key} to ${toml} in section [${section}] of UCP's configuration`,
         section: SECTION,
-        host: through,
+        host: primary,
         needs: last ? [last.id] : after,
-        requires: [isHealthy(ucp, through)],
-        goal: [{ ...askConfig(ucp, through, section), is: { login: 'ok', settings: { [key]: value } } }],
+        requires: [isHealthy(ucp, primary)],
+        goal: [{ ...askConfig(ucp, primary, section), is: { login: 'ok', settings: { [key]: value } } }],
         run: [
           { exec: configSet(ucp.controllerPort, { section, key, value: toml }, ucp), timeoutSeconds: 120 },
         ],
@@ -50,13 +50,13 @@ export function configSteps(
 /** Returns the step that disables content trust before an upgrade, if the playbook turns content trust off. */
 export function trustOffSteps(
   ucp: UcpSpec,
-  through: HostName,
+  primary: HostName,
   facts: Facts,
   after: readonly StepId[],
 ): readonly Step[] {
-  const off = trustSwitchedOff(ucp)
-  return off !== undefined && trustOf(ucp, through, facts) === true
-    ? configSteps({ ...ucp, config: off }, through, false, after)
+  const trustOffConfig = trustSwitchedOff(ucp)
+  return trustOffConfig !== undefined && trustOf(ucp, primary, facts) === true
+    ? configSteps({ ...ucp, config: trustOffConfig }, primary, false, after)
     : []
 }
 
@@ -67,7 +67,7 @@ export function trustOffSteps(
 export function sanSteps(
   ucp: UcpSpec,
   facts: Facts,
-  through: HostName,
+  primary: HostName,
   after: readonly StepId[],
 ): readonly Step[] {
   if (ucp.certificates) return []
@@ -81,9 +81,9 @@ export function sanSteps(
     host => lacksNames(host) || labelOf(host).some(name => ucp.sans.includes(name)),
   )
   const joins = (host: HostName): boolean => isLater && certificateOf(host) === null
-  const short = ucp.managers.filter(host => lacksNames(host) || joins(host))
+  const toReissue = ucp.managers.filter(host => lacksNames(host) || joins(host))
   const steps: Step[] = []
-  for (const host of short) {
+  for (const host of toReissue) {
     const last = steps.at(-1)
     const names = [...new Set([...labelOf(host), ...ucp.sans])]
     const goal = [{ ...askWebCertificate(ucp, host), is: { missing: [] } }, isHealthy(ucp, host)]
@@ -107,7 +107,7 @@ export function sanSteps(
             ],
           },
           timeoutSeconds: 60,
-          ...(host === through ? {} : { on: through }),
+          ...(host === primary ? {} : { on: primary }),
         },
       ],
       withinSeconds: 600,

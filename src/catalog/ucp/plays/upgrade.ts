@@ -23,9 +23,9 @@ function runningVersions(ucp: UcpSpec, facts: Facts): readonly string[] {
 
 /** Returns the upgrade path to the playbook's version, or undefined if UCP is not installed. */
 export function wayOf(ucp: UcpSpec, facts: Facts): UpgradePath | undefined {
-  const seen = runningVersions(ucp, facts)
-  const [from] = seen
-  return from === undefined ? undefined : upgradePath(from, ucp.version, seen.at(-1))
+  const versions = runningVersions(ucp, facts)
+  const [from] = versions
+  return from === undefined ? undefined : upgradePath(from, ucp.version, versions.at(-1))
 }
 
 function isPresent(facts: Facts, host: HostName): boolean {
@@ -43,22 +43,22 @@ function managersOff(topology: Topology, ucp: UcpSpec, facts: Facts): readonly H
 /** Waits until freshly started managers are healthy, because an upgrade takes managers down one by one. */
 function wellAgain(
   ucp: UcpSpec,
-  through: HostName,
+  primary: HostName,
   hosts: readonly HostName[],
   needs: readonly StepId[],
 ): Step {
   const goal = hosts.flatMap(host => [
-    nodeIs(through, host, { role: 'manager', state: 'ready', reachability: 'reachable' }),
+    nodeIs(primary, host, { role: 'manager', state: 'ready', reachability: 'reachable' }),
     databasesRun(host),
     isHealthy(ucp, host),
   ])
   return {
     ...plain,
-    id: `ucp.nodesBack@${through}`,
+    id: `ucp.nodesBack@${primary}`,
     kind: 'ucp.nodesBack',
     title: `Wait for ${hosts.join(', ')} to be healthy before the upgrade`,
     section: 'UCP upgrade',
-    host: through,
+    host: primary,
     needs,
     run: [{ await: goal, withinSeconds: 600 }],
     goal,
@@ -75,29 +75,29 @@ export function upgrade(
   topology: Topology,
   ucp: UcpSpec,
   facts: Facts,
-  through: HostName,
+  primary: HostName,
   after: readonly StepId[],
   part: HopsBeside = alone,
 ): readonly Step[] {
-  const way = wayOf(ucp, facts)
-  if (way?.kind !== 'hops') return []
-  const off = way.versions.length === 0 ? [] : managersOff(topology, ucp, facts)
-  const steps: Step[] = off.length === 0 ? [] : [wellAgain(ucp, through, off, after)]
+  const route = wayOf(ucp, facts)
+  if (route?.kind !== 'hops') return []
+  const stoppedManagers = route.versions.length === 0 ? [] : managersOff(topology, ucp, facts)
+  const steps: Step[] = stoppedManagers.length === 0 ? [] : [wellAgain(ucp, primary, stoppedManagers, after)]
   // Managers that the playbook does not name also count towards quorum.
   const voters = ucp.managers.length + otherVoters(topology, facts).length
   let from = runningVersion(ucp, facts) ?? ''
   let needs = steps.length === 0 ? after : steps.map(step => step.id)
-  way.versions.forEach((version, i) => {
-    const [at, of] = [part.before + i + 1, part.before + way.versions.length + part.after]
+  route.versions.forEach((version, i) => {
+    const [at, of] = [part.before + i + 1, part.before + route.versions.length + part.after]
     const counted = of === 1 ? '' : ` (hop ${at} of ${of})`
     const to = atVersion(ucp, version)
     const title = `Upgrade UCP from ${from} to ${version} with ${to.image}${counted}`
     const isLast = at === of
-    const first = hop(to, facts, through, off, [title, isLast, voters], needs)
+    const first = hop(to, facts, primary, stoppedManagers, [title, isLast, voters], needs)
     steps.push(first)
     needs = [first.id]
     for (const wave of wavesOf(topology, to, facts)) {
-      const released = wave.map(host => worker(to, facts, through, [host, isLast], needs))
+      const released = wave.map(host => worker(to, facts, primary, [host, isLast], needs))
       steps.push(...released)
       needs = released.map(step => step.id)
     }
@@ -110,9 +110,10 @@ export function upgrade(
 function wavesOf({ dtr }: Topology, ucp: UcpSpec, facts: Facts): readonly (readonly HostName[])[] {
   const size = workersAtOnce(ucp)
   if (size === undefined) return []
-  const carries = (host: HostName): boolean => dtr?.replicas.some(one => one.host === host) === true
+  const hasReplica = (host: HostName): boolean =>
+    dtr?.replicas.some(replica => replica.host === host) === true
   const present = ucp.workers.filter(host => isPresent(facts, host))
-  const ordered = [...present.filter(host => !carries(host)), ...present.filter(carries)]
+  const ordered = [...present.filter(host => !hasReplica(host)), ...present.filter(hasReplica)]
   return Array.from({ length: Math.ceil(ordered.length / size) }, (_, i) =>
     ordered.slice(i * size, (i + 1) * size),
   )
@@ -126,11 +127,11 @@ function reached(host: HostName, version: string): Check {
 function worker(
   ucp: UcpSpec,
   facts: Facts,
-  through: HostName,
+  primary: HostName,
   [host, isLast]: readonly [HostName, boolean],
   needs: readonly StepId[],
 ): Step {
-  const managers = ucp.managers.filter(one => isPresent(facts, one))
+  const managers = ucp.managers.filter(manager => isPresent(facts, manager))
   return {
     ...plain,
     id: `ucp.upgradeWorker@${host}:${ucp.version}`,
@@ -140,15 +141,15 @@ function worker(
     host,
     needs,
     requires: [
-      nodeIs(through, host, { state: 'ready' }),
-      ...managers.flatMap(one => [reached(one, ucp.version), isHealthy(ucp, one)]),
+      nodeIs(primary, host, { state: 'ready' }),
+      ...managers.flatMap(manager => [reached(manager, ucp.version), isHealthy(ucp, manager)]),
     ],
     goal: [
       reached(host, ucp.version),
       ...(isLast ? [ucpRuns(ucp, host)] : []),
-      nodeIs(through, host, { state: 'ready' }),
+      nodeIs(primary, host, { state: 'ready' }),
     ],
-    run: [{ exec: releaseCommand(host), on: through, timeoutSeconds: 60 }],
+    run: [{ exec: releaseCommand(host), on: primary, timeoutSeconds: 60 }],
     withinSeconds: 900,
     risk: 'irreversible',
     takes: { p50Seconds: 60, p90Seconds: 600 },
@@ -158,36 +159,36 @@ function worker(
 function hop(
   ucp: UcpSpec,
   facts: Facts,
-  through: HostName,
-  off: readonly HostName[],
+  primary: HostName,
+  stoppedManagers: readonly HostName[],
   [title, isLast, voters]: readonly [string, boolean, number],
   needs: readonly StepId[],
 ): Step {
   const { version } = ucp
-  const managers = ucp.managers.filter(host => isPresent(facts, host) || off.includes(host))
+  const managers = ucp.managers.filter(host => isPresent(facts, host) || stoppedManagers.includes(host))
   const workers = ucp.workers.filter(host => isPresent(facts, host))
-  const isWaved = workersAtOnce(ucp) !== undefined
-  const nodes = isWaved ? managers : [...managers, ...workers]
+  const isBatched = workersAtOnce(ucp) !== undefined
+  const nodes = isBatched ? managers : [...managers, ...workers]
   const last = managers.at(-1)
   // Images were not pulled in advance on nodes that the playbook does not name.
   const named = [...ucp.managers, ...ucp.workers]
   const mayPull = nodesSeen(ucp, facts).some(({ hostname }) => !named.includes(hostname))
   return {
     ...plain,
-    id: `ucp.upgrade@${through}:${version}`,
+    id: `ucp.upgrade@${primary}:${version}`,
     kind: 'ucp.upgrade',
-    title: isWaved ? `${title}, managers first` : title,
+    title: isBatched ? `${title}, managers first` : title,
     section: 'UCP upgrade',
-    host: through,
+    host: primary,
     needs,
     requires: [
-      { ...askBootstrapper(through), is: null },
-      trustIsOff(ucp, through, facts),
+      { ...askBootstrapper(primary), is: null },
+      trustIsOff(ucp, primary, facts),
       ...managers.flatMap(host => [
-        nodeIs(through, host, { role: 'manager', state: 'ready', reachability: 'reachable' }),
+        nodeIs(primary, host, { role: 'manager', state: 'ready', reachability: 'reachable' }),
         isHealthy(ucp, host),
       ]),
-      ...workers.map(host => nodeIs(through, host, { state: 'ready' })),
+      ...workers.map(host => nodeIs(primary, host, { state: 'ready' })),
     ],
     // The upgrade stops one manager's databases at a time. With fewer than three managers an outage is unavoidable.
     during: voters < 3 || last === undefined ? [] : [databasesAreDown(last)],
@@ -196,7 +197,7 @@ function hop(
       ...(isLast ? nodes.map(host => ucpRuns(ucp, host)) : []),
       ...managers.map(host => isHealthy(ucp, host)),
     ],
-    run: [bootstrap(upgradeCommand(ucp, through, mayPull))],
+    run: [bootstrap(upgradeCommand(ucp, primary, mayPull))],
     withinSeconds: 1800,
     risk: 'irreversible',
     lane: 'ucp bootstrapper',
