@@ -1,7 +1,7 @@
 import type { Finding, RulePage } from '../plan/finding.ts'
 import type { Topology } from '../playbook/topology.ts'
 
-/** Findings the playbook accepts become notes with its reason; those that may not be accepted stay what they are. */
+/** Downgrades the findings that the playbook accepts to notes, if their rule allows that. */
 export function settle(
   topology: Topology,
   pages: readonly RulePage[],

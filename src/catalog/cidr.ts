@@ -1,17 +1,17 @@
-/** An IPv4 range: its first address and the number of fixed bits. */
+/** An IPv4 range: its first address and its prefix length. */
 export interface Cidr {
   readonly base: number
   readonly bits: number
 }
 
-/** Undefined: no IPv4 address at all. */
+/** Parses an IPv4 address into a 32-bit number. Returns undefined if the text is invalid. */
 export function parseIpv4(text: string): number | undefined {
   const parts = /^\d{1,3}(?:\.\d{1,3}){3}$/.test(text) ? text.split('.').map(Number) : []
   if (parts.length !== 4 || parts.some(part => part > 255)) return undefined
   return parts.reduce((sum, part) => sum * 256 + part, 0)
 }
 
-/** 'a.b.c.d/n'. Undefined: not a range. Host bits may be set; `base` has them cleared. */
+/** Parses 'a.b.c.d/n' and clears any host bits. Returns undefined if the text is invalid. */
 export function parseCidr(text: string): Cidr | undefined {
   const [address, length, ...rest] = text.split('/')
   const ip = parseIpv4(address ?? '')

@@ -9,20 +9,21 @@ import type { Digest, FactRef, Plan, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { Product, ProductSteps } from './product.ts'
 
-/** Playbook and facts in, plan out. Pure: the same input gives the same bytes. */
+/** Compiles a playbook and host facts into a plan. The same input always gives the same bytes. */
 export function compile(
   topology: Topology,
   playbook: Digest,
   products: readonly Product[],
   facts: Facts,
 ): Plan {
-  const wanted = products.filter(product => product.wanted(topology))
-  const made = productSteps(topology, products, facts)
-  const placing = wanted.find(product => product.place)
+  const activeProducts = products.filter(product => product.wanted(topology))
+  const stepsByProduct = productSteps(topology, products, facts)
+  const placing = activeProducts.find(product => product.place)
   const steps =
-    placing?.place?.({ topology, facts, after: [] }, made) ?? made.flatMap(product => product.steps)
+    placing?.place?.({ topology, facts, after: [] }, stepsByProduct) ??
+    stepsByProduct.flatMap(product => product.steps)
   const override = topology.accepts?.find(({ code }) => code === BREAKS)
-  const quorums = wanted
+  const quorums = activeProducts
     .flatMap(product => product.quorums(topology, facts))
     .map(quorum => (override === undefined ? quorum : { ...quorum, mayBreak: override.reason }))
   const ordered = order(steps)
@@ -44,17 +45,17 @@ export function compile(
   }
 }
 
-/** What a plan is made from and pins: all answers but the secret ones and those that change by themselves. */
+/** Returns the facts that a plan's digest covers: all except secret and volatile facts. */
 export function stableFacts(products: readonly Product[], facts: Facts): Facts {
-  const loose = new Set(
+  const excluded = new Set(
     products.flatMap(product =>
       product.facts.filter(fact => fact.volatile ?? fact.secret).map(fact => fact.name),
     ),
   )
-  return new Map([...facts].filter(([key]) => !loose.has(key.slice(0, key.indexOf('@')))))
+  return new Map([...facts].filter(([key]) => !excluded.has(key.slice(0, key.indexOf('@')))))
 }
 
-/** What each product of the playbook would do, in order of need. */
+/** Returns the steps of each product in the playbook, in dependency order. */
 export function productSteps(
   topology: Topology,
   products: readonly Product[],
@@ -65,31 +66,31 @@ export function productSteps(
   return products
     .filter(product => product.wanted(topology))
     .map(product => {
-      const own = product.plays.converge({ topology, facts, after })
-      steps.push(...own)
-      // Products come one after another: what follows needs the loose ends of all before.
+      const converged = product.plays.converge({ topology, facts, after })
+      steps.push(...converged)
+      // Products run in sequence: the next product depends on the final steps of all earlier products.
       const needed = new Set(steps.flatMap(step => step.needs))
       after = steps.filter(step => !needed.has(step.id)).map(step => step.id)
-      return { name: product.name, steps: own }
+      return { name: product.name, steps: converged }
     })
 }
 
-/** Every question that planning asks: what steers the plays, and what the plan's own checks ask. */
+/** Lists all facts that planning needs: the inputs of plays, the plan's checks and the health checks. */
 export function questions(
   topology: Topology,
   products: readonly Product[],
   plan: Pick<Plan, 'steps' | 'quorums'>,
 ): readonly FactRef[] {
-  const steering = products
+  const playInputs = products
     .filter(product => product.wanted(topology))
     .flatMap(product => product.asks(topology))
   const health = products
     .filter(product => product.wanted(topology))
     .flatMap(product => product.healthy(topology))
-  return unique([...steering, ...asked(plan), ...health])
+  return unique([...playInputs, ...asked(plan), ...health])
 }
 
-/** What all rules say: of the playbook alone, and of what was seen on the hosts. */
+/** Runs every product's playbook rules and, if facts are given, its host checks. */
 export function findings(
   topology: Topology,
   products: readonly Product[],

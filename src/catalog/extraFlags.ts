@@ -6,7 +6,7 @@ export const extraFlagPages: readonly RulePage[] = [
     code: 'RB0341',
     severity: 'error',
     title: 'A flag that runbook sets itself',
-    why: 'This is set by a key of the playbook. If it were given twice, nobody could say which one counts.',
+    why: 'runbook derives this installer flag from a playbook key. Repeating it in `extraFlags` would pass two conflicting values.',
     fix: 'Delete the flag and use the key that the message names.',
   },
   {
@@ -30,7 +30,7 @@ export const extraFlagPages: readonly RulePage[] = [
     code: 'RB0344',
     severity: 'warning',
     title: 'An installer check is switched off',
-    why: 'The installer checks certificates, networks, ports and sizes for good reasons. What it would have refused fails later, and less clearly.',
+    why: 'The installer checks certificates, networks, ports and sizes. Without these checks, the same problems appear later as less clear errors.',
     fix: 'Delete the flag, or accept the finding with a reason.',
     acceptable: true,
     sources: [
@@ -42,7 +42,7 @@ export const extraFlagPages: readonly RulePage[] = [
 
 const find = finder(extraFlagPages)
 
-/** The flags that a product's own keys stand for, with what to use instead. */
+/** Flags that runbook sets itself, mapped to the playbook key to use instead. */
 const owned: { readonly [product in 'ucp' | 'dtr']: { readonly [flag: string]: string } } = {
   ucp: {
     '--host-address': "the address under 'hosts'",
@@ -114,7 +114,6 @@ export function extraFlagRules(product: 'ucp' | 'dtr', flags: readonly string[])
   })
 }
 
-/** The value of '--name=value' among the flags. */
 export function flagValue(
   flags: readonly string[],
   name: string,

@@ -1,13 +1,13 @@
 import { compareVersions, components } from '../plan/version.ts'
 
-/** A way from one version to another. */
+/** The sequence of versions that an upgrade passes, or the reason why none exists. */
 export type UpgradePath =
   | { readonly kind: 'hops'; readonly versions: readonly string[] }
   | { readonly kind: 'downgrade' }
-  /** A line on the way of which no version is known to exist here. */
+  /** The upgrade must pass a minor version for which no release is known. */
   | { readonly kind: 'no-station'; readonly line: string }
 
-/** How many hops of one upgrade come before and after those that are made here. */
+/** Number of steps of a multi-version upgrade before and after the current steps. */
 export interface HopsBeside {
   readonly before: number
   readonly after: number
@@ -15,17 +15,17 @@ export interface HopsBeside {
 
 export const alone: HopsBeside = { before: 0, after: 0 }
 
-/** Minor lines of a product in order, and where an upgrade stops on its way through one: versions that are known to exist. */
+/** A product's minor versions in order, with the release to install when an upgrade passes through each. */
 export interface Lines {
   readonly lines: readonly string[]
   readonly stations: { readonly [line: string]: string }
-  /** What must run before a line can be entered: the oldest version, and where to stop when it is older. */
+  /** For each minor version: the oldest release that can upgrade to it, and the stopover for older releases. */
   readonly entries?: { readonly [line: string]: { readonly least: string; readonly stop: string } }
 }
 
 /**
- * The versions to pass, the last one included; none when it is there already. Patches are free, minors are not skipped, nothing leads back.
- * @param newest what some have already, where an upgrade broke off half way: no hop is older, or it would take them back
+ * Returns the versions that an upgrade installs, including the target. Minor versions are never skipped.
+ * @param newest the newest version on any host after an interrupted upgrade; no hop may be older
  */
 export function pathAlong(
   { lines, stations, entries = {} }: Lines,
@@ -52,34 +52,35 @@ export function pathAlong(
       const before = versions[i - 1] ?? from
       const entry = lineOf(before) === lineOf(version) ? undefined : entries[lineOf(version)]
       if (!entry || compareVersions(before, entry.least) >= 0) return [version]
-      // Some are beyond the stop already: all come to where those are, unless that is the line to be entered.
+      // If some hosts are already past the stopover, use their version, unless it is in the target minor version.
       const stop = compareVersions(newest, entry.stop) > 0 ? newest : entry.stop
       return lineOf(stop) === lineOf(version) ? [version] : [stop, version]
     }),
   }
 }
 
-/** A product's part of a playbook, as far as its bootstrapper's image is concerned. */
+/** The playbook fields that determine a product's installer image. */
 interface Released {
   readonly version: string
   readonly repository: string
   readonly image: string
 }
 
-/** The same part as it would be at another version: its image has the prefix of that version, unless the playbook has one of its own. */
+/** Returns the spec for another version. The image moves to that version's default repository unless it is custom. */
 export function releasedAs<Spec extends Released>(
   spec: Spec,
   name: 'ucp' | 'dtr',
   version: string,
-  prefixOf: (version: string) => string,
+  defaultRepositoryOf: (version: string) => string,
 ): Spec {
   if (version === spec.version) return spec
-  const own = spec.image.slice(0, spec.image.lastIndexOf(`/${name}:`))
-  const repository = own === prefixOf(spec.version) ? prefixOf(version) : own
+  const currentRepository = spec.image.slice(0, spec.image.lastIndexOf(`/${name}:`))
+  const repository =
+    currentRepository === defaultRepositoryOf(spec.version) ? defaultRepositoryOf(version) : currentRepository
   return { ...spec, version, repository, image: `${repository}/${name}:${version}` }
 }
 
-/** '2.7' of '2.7.6'. */
+/** Returns the minor version, such as '2.7' for '2.7.6'. */
 export function lineOf(version: string): string {
   return components(version).slice(0, 2).join('.')
 }

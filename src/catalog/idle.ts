@@ -1,6 +1,6 @@
 import type { Product } from './product.ts'
 
-/** A product that only lends name, facts, pages and model: nothing of it is asked for, and it has no steps. */
+/** Returns a copy of the product that keeps its fact definitions, help pages and simulation but plans no steps. */
 export function idle(product: Product): Product {
   const { name, facts, pages, kinds, model } = product
   return {

@@ -31,5 +31,5 @@ const built: readonly Product[] = [
   backup,
 ]
 
-/** Every product there is, in order of need: what stands later may rely on what stands before. Own steps go in between. */
+/** All products in dependency order. The playbook's custom steps are inserted between their steps. */
 export const products: readonly Product[] = [...built, ownSteps(built)]

@@ -1,12 +1,12 @@
 import { serviceMeanings } from './serviceMeanings.ts'
 
-/** What a line of output usually means, for the end of a run that failed. */
+/** A pattern in the output of a failed command, and the explanation to show for it. */
 export interface Meaning {
   readonly said: RegExp
   readonly means: string
 }
 
-/** Lines that users of the vendor's tools have captured, the narrower ones first. */
+/** Known error messages of Docker, UCP and DTR. More specific patterns come first. */
 export const meanings: readonly Meaning[] = [
   ...serviceMeanings,
   {
@@ -17,7 +17,7 @@ export const meanings: readonly Meaning[] = [
   {
     said: /failed to poll wait container|504 Gateway Time-?out/i,
     means:
-      'the bootstrapper went to UCP through a load balancer that cut it off. It must talk to a manager itself',
+      'the installer reached UCP through a load balancer that closed the connection. It must connect to a manager directly',
   },
   {
     said: /Failed to verify NFS|dtr-nfs-test/,
@@ -41,7 +41,7 @@ export const meanings: readonly Meaning[] = [
   {
     said: /\/\.runbook-\S+: Permission denied/,
     means:
-      'the NFS server takes root for nobody (root_squash). Export the folder with no_root_squash, or give it to the user that root becomes there: `chown 65534:65534` on the server',
+      'the NFS server maps root to the user nobody (root_squash). Export the folder with no_root_squash, or give it to the user that root becomes there: `chown 65534:65534` on the server',
   },
   {
     said: /could not find any nodes on which the container could be created/,
@@ -91,7 +91,7 @@ export const meanings: readonly Meaning[] = [
   },
   {
     said: /invalid join token/,
-    means: 'the token was rotated, or belongs to another swarm. A resume asks for the present one',
+    means: 'the token was rotated, or belongs to another swarm. `runbook resume` fetches the current token',
   },
   {
     said: /402 Payment Required|doesn't have a license/,
@@ -139,13 +139,13 @@ export const meanings: readonly Meaning[] = [
   {
     said: /Argument list too long/,
     means:
-      'a word of the command is longer than 128 kB, or all of them are too long together: Linux starts no such command. Hand it over as a file, ' +
+      'an argument of the command is longer than 128 kB, or all of them are too long together: Linux starts no such command. Hand it over as a file, ' +
       'or on standard input',
   },
   {
     said: /Packages need to be removed but remove is disabled/,
     means:
-      'packages are there that these do not get along with, and somebody may need them, as the containerd of a Kubernetes. ' +
+      'the new packages conflict with installed ones that may be in use, such as the containerd of a Kubernetes. ' +
       '`apt-get -s install` with the same names tells which; remove them yourself if they may go, then resume',
   },
   {
@@ -162,11 +162,10 @@ export const meanings: readonly Meaning[] = [
   },
 ]
 
-/** The meaning of the newest line that is known; undefined when none is. */
 export function meaningOf(lines: readonly string[]): string | undefined {
   for (const line of [...lines].reverse()) {
-    const known = meanings.find(meaning => meaning.said.test(line))
-    if (known !== undefined) return known.means
+    const hint = meanings.find(meaning => meaning.said.test(line))
+    if (hint !== undefined) return hint.means
   }
   return undefined
 }

@@ -5,48 +5,45 @@ import type { Topology } from '../playbook/topology.ts'
 import { settle } from './accept.ts'
 import { isAddress } from './ucp/address.ts'
 
-/** A certificate of one's own as the playbook names it, with the texts of its files. */
+/** A certificate supplied by the playbook, with the contents of its files. */
 interface Named {
   readonly path: readonly string[]
   readonly ca: string
   readonly cert: string
-  /** Absent: it is not known here. */
+  /** The private key; absent if its secret cannot be read on this machine. */
   readonly key?: string
-  /** Names and addresses that somebody verifies it by. */
+  /** Host names and IP addresses that the certificate must be valid for. */
   readonly names: readonly string[]
 }
 
-/** What the files and secrets of a playbook hold; undefined: it cannot be had here. */
+/** Readers for a playbook's files and secrets. Each returns undefined if the content is unavailable. */
 export interface Texts {
   readonly file: (name: string) => string | undefined
   readonly secret: (reference: string) => string | undefined
 }
 
-/**
- * All that keeps clients from trusting the certificates that the playbook brings: chain, names, dates and keys. A file that cannot be read or
- * is no PEM has a finding of its own by then.
- */
+/** Checks the chain, names, dates and keys of the playbook's certificates. Unreadable files are reported elsewhere. */
 export function certificateFindings(topology: Topology, texts: Texts, nowMs: number): readonly Finding[] {
-  const found = named(topology, texts).flatMap(one => {
-    const [chain, authorities] = [certificatesIn(one.cert), certificatesIn(one.ca)]
-    if (typeof chain === 'string') return [unreadable([...one.path, 'cert'], chain)]
-    if (typeof authorities === 'string') return [unreadable([...one.path, 'ca'], authorities)]
-    const [own] = chain
-    if (own === undefined || authorities.length === 0) return []
+  const findings = named(topology, texts).flatMap(supplied => {
+    const [chain, authorities] = [certificatesIn(supplied.cert), certificatesIn(supplied.ca)]
+    if (typeof chain === 'string') return [unreadable([...supplied.path, 'cert'], chain)]
+    if (typeof authorities === 'string') return [unreadable([...supplied.path, 'ca'], authorities)]
+    const [leaf] = chain
+    if (leaf === undefined || authorities.length === 0) return []
     return [
-      ...keyFindings(one, chain, own),
-      ...chainFindings(one.path, chain, authorities),
-      ...nameFindings(one, own),
-      ...dateFindings(one.path, [...chain, ...authorities], nowMs),
+      ...keyFindings(supplied, chain, leaf),
+      ...chainFindings(supplied.path, chain, authorities),
+      ...nameFindings(supplied, leaf),
+      ...dateFindings(supplied.path, [...chain, ...authorities], nowMs),
     ]
   })
-  return settle(topology, pages, found)
+  return settle(topology, pages, findings)
 }
 
 function named({ hosts, ucp, dtr, registry, loadBalancer }: Topology, texts: Texts): readonly Named[] {
   const ucpNames = [
     ...(loadBalancer?.ucp === undefined ? [] : [loadBalancer.ucp.name]),
-    // The registry asks a manager by its own address.
+    // DTR connects to each manager by the manager's own address.
     ...(dtr === undefined ? [] : (ucp?.managers ?? []).map(host => hosts[host]?.address ?? host)),
   ]
   const dtrNames = [
@@ -79,85 +76,85 @@ function nameOf(url: string): string {
   }
 }
 
-/** In their order; or what is wrong with one of them. */
+/** Parses all certificates in a PEM text. Returns an error message if a certificate is damaged. */
 function certificatesIn(pem: string): readonly X509Certificate[] | string {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? []
-  const found: X509Certificate[] = []
+  const certificates: X509Certificate[] = []
   for (const [i, block] of blocks.entries()) {
     try {
-      found.push(new X509Certificate(block))
+      certificates.push(new X509Certificate(block))
     } catch {
       return `certificate ${i + 1} of ${blocks.length} is damaged`
     }
   }
-  return found
+  return certificates
 }
 
-function unreadable(path: readonly string[], what: string): Finding {
-  return find('RB0215', path, what, 'copy the file again from whoever issued it')
+function unreadable(path: readonly string[], message: string): Finding {
+  return find('RB0215', path, message, 'get a fresh copy of the file from the issuer of the certificate')
 }
 
 function keyFindings(
   { path, key }: Named,
   chain: readonly X509Certificate[],
-  own: X509Certificate,
+  leaf: X509Certificate,
 ): readonly Finding[] {
   if (key === undefined) return []
   const at = [...path, 'key']
-  let read: KeyObject
+  let privateKey: KeyObject
   try {
-    read = createPrivateKey(key)
+    privateKey = createPrivateKey(key)
   } catch {
-    const locked = /ENCRYPTED/.test(key)
+    const isEncrypted = /ENCRYPTED/.test(key)
     return [
       find(
         'RB0218',
         at,
-        locked ? 'the key is locked with a passphrase' : 'this is no private key in PEM form',
-        locked ? '`openssl pkey -in KEY -out OPEN_KEY` opens it' : "it should begin with '-----BEGIN'",
+        isEncrypted ? 'the key is locked with a passphrase' : 'this is no private key in PEM form',
+        isEncrypted ? '`openssl pkey -in KEY -out OPEN_KEY` opens it' : "it should begin with '-----BEGIN'",
       ),
     ]
   }
-  if (own.checkPrivateKey(read)) return []
-  const later = chain.findIndex(one => one.checkPrivateKey(read))
+  if (leaf.checkPrivateKey(privateKey)) return []
+  const later = chain.findIndex(certificate => certificate.checkPrivateKey(privateKey))
   return [
     later < 0
       ? find(
           'RB0218',
           at,
-          `this is the key of another certificate, not of ${subjectOf(own)}`,
+          `this is the key of another certificate, not of ${subjectOf(leaf)}`,
           'name the key that the certificate was requested with',
         )
       : find(
           'RB0215',
           [...path, 'cert'],
           `the certificate of this key is number ${later + 1} in the file, and servers show the first as theirs`,
-          'put it first, and what signed it behind it',
+          'put the server certificate first in the file, followed by the certificates that signed it',
         ),
   ]
 }
 
-/** Follows the signatures from the server's certificate to one of the authorities. */
+/** Checks that a chain of signatures leads from the server certificate to a certificate authority. */
 function chainFindings(
   path: readonly string[],
   chain: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
 ): readonly Finding[] {
   const at = [...path, 'cert']
-  const [own] = chain
-  if (own !== undefined && !serves(own))
+  const [leaf] = chain
+  if (leaf !== undefined && !serves(leaf))
     return [
       find(
         'RB0215',
         at,
-        `${subjectOf(own)} is not for servers, by its extended key usage`,
-        'have one issued with serverAuth',
+        `${subjectOf(leaf)} is not for servers, by its extended key usage`,
+        'get a certificate with the extended key usage serverAuth',
       ),
     ]
-  const seen = new Set<X509Certificate>()
-  for (let one = own; one !== undefined && !seen.has(one);) {
-    const last = one
-    seen.add(last)
+  const visited = new Set<X509Certificate>()
+  for (let current = leaf; current !== undefined && !visited.has(current);) {
+    const last = current
+    visited.add(last)
     if (authorities.some(({ raw }) => raw.equals(last.raw))) return []
     const authority = authorities.find(other => signed(other, last))
     const next = authority ?? chain.find(other => other !== last && signed(other, last))
@@ -182,7 +179,7 @@ function chainFindings(
         ),
       ]
     }
-    one = next
+    current = next
   }
   return []
 }
@@ -210,8 +207,8 @@ function serves(certificate: X509Certificate): boolean {
   return uses === undefined || uses.some(use => SERVER_AUTH.includes(use))
 }
 
-function signed(by: X509Certificate, one: X509Certificate): boolean {
-  return one.checkIssued(by) && one.verify(by.publicKey)
+function signed(issuer: X509Certificate, certificate: X509Certificate): boolean {
+  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
 }
 
 /** Matches a name as Go does, and so every Docker client: never by the common name, and a wildcard only as the whole first label. */
@@ -222,17 +219,17 @@ function isIssuedFor(certificate: X509Certificate, name: string): boolean {
   return match !== undefined
 }
 
-function nameFindings({ path, names }: Named, own: X509Certificate): readonly Finding[] {
-  const missing = names.filter(name => !isIssuedFor(own, name))
+function nameFindings({ path, names }: Named, leaf: X509Certificate): readonly Finding[] {
+  const missing = names.filter(name => !isIssuedFor(leaf, name))
   if (missing.length === 0) return []
   return [
     find(
       'RB0216',
       [...path, 'cert'],
-      own.subjectAltName === undefined
-        ? `the certificate is not for ${missing.join(', ')}: it has no subject alternative names, and Docker ignores its common name ${subjectOf(own)}`
-        : `the certificate is not for ${missing.join(', ')}, but for ${own.subjectAltName}`,
-      'have one issued with these as subject alternative names',
+      leaf.subjectAltName === undefined
+        ? `the certificate is not for ${missing.join(', ')}: it has no subject alternative names, and Docker ignores its common name ${subjectOf(leaf)}`
+        : `the certificate is not for ${missing.join(', ')}, but for ${leaf.subjectAltName}`,
+      'get a certificate that lists these names as subject alternative names',
     ),
   ]
 }
@@ -242,19 +239,19 @@ function dateFindings(
   certificates: readonly X509Certificate[],
   nowMs: number,
 ): readonly Finding[] {
-  const wrong = certificates.find(
+  const invalid = certificates.find(
     ({ validFrom, validTo }) => Date.parse(validTo) < nowMs || Date.parse(validFrom) > nowMs,
   )
-  if (wrong === undefined) return []
-  const ended = Date.parse(wrong.validTo) < nowMs
+  if (invalid === undefined) return []
+  const isExpired = Date.parse(invalid.validTo) < nowMs
   return [
     find(
       'RB0217',
       [...path, 'cert'],
-      `${subjectOf(wrong)} ${ended ? `has been invalid since ${wrong.validTo}` : `is not valid before ${wrong.validFrom}`}`,
-      ended
+      `${subjectOf(invalid)} ${isExpired ? `has been invalid since ${invalid.validTo}` : `is not valid before ${invalid.validFrom}`}`,
+      isExpired
         ? 'have a new one issued'
-        : 'wait for that day, and see whether the clock of this machine is right',
+        : 'check the clock of this machine, or wait until the certificate becomes valid',
     ),
   ]
 }
@@ -263,7 +260,7 @@ function subjectOf(certificate: X509Certificate): string {
   return nameIn(certificate.subject)
 }
 
-/** The common name, or all of it where there is none. */
+/** Returns the quoted common name, or the whole distinguished name if it has no common name. */
 function nameIn(distinguished: string): string {
   return `'${/^CN=(.+)$/m.exec(distinguished)?.[1] ?? distinguished.replaceAll('\n', ', ')}'`
 }
@@ -272,14 +269,13 @@ const common = { severity: 'error', acceptable: true } as const
 const later =
   'On a cluster where this certificate is in force already, or none is to be installed, it is a warning.'
 
-/** RB0215 to RB0218: what is wrong with certificates that a playbook brings. */
 export const pages: readonly RulePage[] = [
   {
     ...common,
     code: 'RB0215',
-    title: 'A certificate does not lead to its authority',
+    title: 'A certificate chain does not reach its certificate authority',
     why: `Servers send the certificates of \`cert\` in the order of the file, and clients must get from the first one to one of \`ca\`, signature by signature. Without the intermediate certificates, engines refuse with "certificate signed by unknown authority". ${later}`,
-    fix: 'Put the own certificate first into the file of `cert`, then each intermediate one behind the one that it signed. The root belongs into `ca`.',
+    fix: 'In the `cert` file, put the server certificate first, then each intermediate certificate after the one it signed. Put the root certificate into `ca`.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/use-your-own-tls-certificates.md',
     ],
@@ -295,14 +291,14 @@ export const pages: readonly RulePage[] = [
     ...common,
     code: 'RB0217',
     title: 'A certificate is not valid today',
-    why: `Every client refuses it, and so do the products among each other. ${later}`,
-    fix: 'Have a new one issued, or see to the clock of this machine.',
+    why: `Clients reject a certificate that has expired or is not yet valid, and so do UCP and the registry. ${later}`,
+    fix: 'Get a new certificate, or correct the clock of this machine.',
   },
   {
     ...common,
     code: 'RB0218',
     title: 'A key does not belong to its certificate',
-    why: `No server starts with them. A key in a file is compared by \`validate\` already, any other before the first change. ${later}`,
+    why: `A server cannot start if its private key does not match its certificate. \`validate\` checks a key in a file; other keys are checked before the first change. ${later}`,
     fix: 'Name the key that the certificate was requested with, in PEM form and without a passphrase.',
   },
 ]

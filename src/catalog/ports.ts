@@ -2,14 +2,14 @@ import { atLeast } from '../plan/version.ts'
 
 type Uses = { readonly [port: number]: string }
 
-/** What a line took in addition, beside what every version has. `managers`: on these alone. */
+/** Additional ports that UCP uses from version `from` on, on all nodes and on managers only. */
 interface Later {
   readonly from: string
   readonly nodes: Uses
   readonly managers: Uses
 }
 
-/** TCP ports that UCP takes on every node. */
+/** TCP ports that UCP uses on every node. */
 const nodePorts: Uses = {
   179: 'BGP of the pod network',
   6444: 'Kubernetes API reverse proxy',
@@ -20,7 +20,7 @@ const nodePorts: Uses = {
   12378: 'etcd reverse proxy',
 }
 
-/** What managers take besides. The controller's own port is not in it. */
+/** Additional TCP ports that UCP uses on managers, without the configurable controller port. */
 const managerPorts: Uses = {
   2376: 'classic swarm manager',
   2377: 'swarm control',
@@ -38,7 +38,7 @@ const managerPorts: Uses = {
   12390: 'later MKE',
 }
 
-/** [docs.mirantis.com/mke/3.3 and /3.7, install/predeployment/configure-networking/open-ports] */
+/** Source: docs.mirantis.com/mke/3.3 and /3.7, install/predeployment/configure-networking/open-ports */
 const later: readonly Later[] = [
   {
     from: '3.3',
@@ -52,17 +52,17 @@ const later: readonly Later[] = [
   },
 ]
 
-/** The TCP ports that a version of UCP takes on a node. */
+/** Returns the TCP ports that a UCP version uses on a node. */
 export function portsOf(version: string, node: 'manager' | 'worker'): Uses {
-  const uses = [
+  const portGroups = [
     { nodes: nodePorts, managers: managerPorts },
     ...later.filter(({ from }) => atLeast(version, from)),
   ]
   return Object.assign(
     {},
-    ...uses.flatMap(one => (node === 'manager' ? [one.nodes, one.managers] : [one.nodes])),
+    ...portGroups.flatMap(group => (node === 'manager' ? [group.nodes, group.managers] : [group.nodes])),
   ) as Uses
 }
 
-/** Interlock's proxy publishes these on every node by the routing mesh once it is switched on. */
+/** Ports that the Interlock proxy, if enabled, publishes on every node through the routing mesh. */
 export const interlockPorts: readonly number[] = [8080, 8443]

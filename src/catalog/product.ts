@@ -5,80 +5,79 @@ import type { Check, FactRef, Follower, Json, Quorum, Step, StepId } from '../pl
 import type { Topology } from '../playbook/topology.ts'
 import type { Model } from '../twin/estate.ts'
 
-/** What a play may look at. `facts` steer the means (which healthy replica to join through), never whether to act. */
+/** The input of a play. Facts may decide how a step works (which replica to join), never whether it exists. */
 export interface Context {
   readonly topology: Topology
   readonly facts: Facts
-  /** Ids of steps of earlier products that every first step of this one needs. */
+  /** Ids of the earlier products' steps that must finish before this product's steps start. */
   readonly after: readonly StepId[]
 }
 
-/** A procedure as a list of steps. Pure; writes no `if (installed)`: the goals decide. */
+/** A pure function that lists a procedure's steps. It lists all steps; those whose goal is already met are skipped. */
 export type Play = (context: Context, args?: Json) => readonly Step[]
 
-/** One line of `status`. */
 export interface StatusRow {
   readonly item: string
   readonly host?: string
   readonly state: 'ok' | 'degraded' | 'absent' | 'unknown'
   readonly detail: string
-  /** When a certificate, a licence or support ends, RFC 3339. Whether that is soon, the reader's clock says. */
+  /** Expiry time of a certificate, a licence or vendor support, in RFC 3339 format. */
   readonly endsAt?: string
-  /** Who publishes the end of support: an address, or the playbook. */
+  /** Source of the end-of-support date: a URL or the playbook. */
   readonly source?: string
 }
 
-/** A product as a whole: what it is, which version, and what may be done with it as it is now. */
+/** The overall health of a product, its versions, and the operations that are currently allowed. */
 export interface ProductHealth {
   readonly product: string
-  /** 'lost': a group has no majority, as somebody who belongs to it says. What could not be told is 'unknown', never 'lost'. */
+  /** 'lost' means that a member reports the loss of quorum. A state that could not be read is 'unknown'. */
   readonly state: 'healthy' | 'degraded' | 'lost' | 'absent' | 'unknown'
-  /** All that applies: 'healthy', 'degraded', 'lost majority', 'ghost', 'stray', 'even', 'not installed', 'could not tell'. */
+  /** Any of 'healthy', 'degraded', 'lost majority', 'ghost', 'stray', 'even', 'not installed', 'could not tell'. */
   readonly verdict: readonly string[]
-  /** Every version that runs, oldest first. */
+  /** All running versions, oldest first. */
   readonly versions: readonly string[]
   readonly wanted: string
-  /** Operations that are allowed as it is, where a table of the product says. */
+  /** Operations that are allowed in the current state, if the product defines them. */
   readonly allows?: readonly string[]
-  /** What a person does about it; absent when nothing is to be done. */
+  /** Repair advice for the operator; absent if no action is needed. */
   readonly recipe?: string
 }
 
-/** What we know of one product. Its folder is the only place that knows its words. */
+/** The interface that every product (Docker, UCP, DTR, load balancer and so on) implements for the engine. */
 export interface Product {
   readonly name: string
-  /** Whether the playbook asks for this product at all. */
+  /** True if the playbook uses this product. */
   wanted(topology: Topology): boolean
   readonly facts: readonly Fact[]
-  /** Questions whose answers steer `plays` and `findings`, beyond those the plan's own checks ask. */
+  /** Facts that `plays` and `findings` need in addition to the facts in the plan's checks. */
   asks(topology: Topology): readonly FactRef[]
   readonly plays: { readonly converge: Play; readonly [name: string]: Play }
-  /** The groups that must keep their majority. `facts`: members that the playbook does not name, as far as they were seen. */
+  /** Groups that must keep a majority of their members. `facts` reveal members that the playbook does not list. */
   quorums(topology: Topology, facts: Facts): readonly Quorum[]
-  /** Groups whose members are all alike, so that any of them is enough: no step waits for them, and a drill sees whether they are whole. */
+  /** Groups of interchangeable members that need no majority. Only drills check that these groups are complete. */
   readonly alike?: (topology: Topology) => readonly Quorum[]
-  /** What must hold when all is well. */
+  /** Checks that pass when the product is healthy. */
   healthy(topology: Topology): readonly Check[]
   status(topology: Topology, facts: Facts): readonly StatusRow[]
-  /** What it is as a whole. Products without one are told by their rows alone. */
+  /** Returns the overall health. Without this function, `status` shows only the product's rows. */
   readonly health?: (topology: Topology, facts: Facts) => ProductHealth
-  /** Questions of `status` alone: their answers change by themselves (ages, ends), so they are no part of a plan. */
+  /** Facts that only `status` reads. They change over time (ages, expiry dates), so plans exclude them. */
   readonly reports?: (topology: Topology, facts: Facts) => readonly FactRef[]
-  /** Findings that need no host (sizing, versions, names). */
+  /** Validates the playbook without contacting any host (sizing, versions, names). */
   rules(topology: Topology): readonly Finding[]
-  /** Findings over what was seen on the hosts (memory, foreign swarm, missing curl). */
+  /** Reports problems found in host facts (too little memory, a foreign swarm, missing curl). */
   findings(topology: Topology, facts: Facts): readonly Finding[]
   readonly pages: readonly RulePage[]
-  /** A page for each kind of step that any play of it makes. */
+  /** A help page for each kind of step that the product creates. */
   readonly kinds: readonly KindPage[]
   readonly model: Model
-  /** Puts steps among those of the other products. Only the person's own steps do that: products come one after another. */
+  /** Inserts steps between those of other products. Only the playbook's custom steps use this. */
   readonly place?: (context: Context, products: readonly ProductSteps[]) => readonly Step[]
-  /** Steps that were not chosen and follow a change. */
+  /** Lists the steps that `--only` did not select but that a change would trigger. */
   readonly followers?: (topology: Topology, facts: Facts) => readonly Follower[]
 }
 
-/** What one product's `converge` made. */
+/** The steps that one product's `converge` play returned. */
 export interface ProductSteps {
   readonly name: string
   readonly steps: readonly Step[]

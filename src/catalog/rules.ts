@@ -34,28 +34,28 @@ const acceptPages: readonly RulePage[] = [
     code: 'RB0209',
     severity: 'error',
     title: 'This finding cannot be accepted',
-    why: 'Only findings that are a matter of judgement can be accepted, not what cannot work.',
+    why: 'The `accept` list can only waive findings that are a matter of judgement. This finding describes a setup that cannot work.',
     fix: 'Delete the entry and fix what the finding says. `runbook explain CODE` says whether a finding can be accepted.',
   },
   {
     code: 'RB0210',
     severity: 'warning',
     title: 'An accepted finding no longer occurs',
-    why: 'If the entry stays, it will hide the finding when it comes back for another reason.',
+    why: 'An unused entry under `accept` would hide the finding if it came back for another reason.',
     fix: 'Delete the entry.',
   },
 ]
 
 const products = [docker, images, ucp, swarm, dtr, registry, storage, loadBalancer, backup]
 
-/** The pages of all rules that need no host, each code once and sorted. */
+/** Help pages of all rules that need no host, deduplicated and sorted by code. */
 export const rulePages: readonly RulePage[] = [
   ...new Map(
     [...products.flatMap(({ pages }) => pages), ...acceptPages].map(page => [page.code, page]),
   ).values(),
 ].sort((a, b) => (a.code < b.code ? -1 : 1))
 
-/** Pages of what only hosts can tell. Whether an acceptance of one is needed, a playbook alone does not say. */
+/** Help pages of findings that need host facts. Offline validation cannot tell whether accepting them is needed. */
 const seenPages = [
   certificatePages,
   osSeen,
@@ -79,8 +79,8 @@ const seenPages = [
 const find = finder(acceptPages)
 
 /**
- * Everything the products have to say about a playbook before any host is asked.
- * @param more what own steps have to say, whose rules need interpreters that are loaded only for them
+ * Validates a playbook against the rules of all products, without contacting any host.
+ * @param more findings for custom steps, whose rules are loaded on demand
  */
 export function playbookRules(topology: Topology, more: readonly Finding[] = []): readonly Finding[] {
   const findings = [...products.flatMap(({ rules }) => rules(topology)), ...more]
@@ -91,7 +91,7 @@ function acceptances({ accepts = [] }: Topology, findings: readonly Finding[]): 
   return accepts.flatMap(({ code }, i) => {
     const path = ['accept', i, 'code']
     if (seenPages.some(page => page.code === code && page.acceptable === true)) return []
-    const page = [...rulePages, ...stepPages, ...seenPages].find(one => one.code === code)
+    const page = [...rulePages, ...stepPages, ...seenPages].find(candidate => candidate.code === code)
     if (page?.acceptable !== true)
       return [
         find(
@@ -105,6 +105,13 @@ function acceptances({ accepts = [] }: Topology, findings: readonly Finding[]): 
       ]
     return findings.some(finding => finding.code === code)
       ? []
-      : [find('RB0210', path, `${code} does not come up`, 'delete the entry')]
+      : [
+          find(
+            'RB0210',
+            path,
+            `${code} is accepted in the playbook, but is no longer reported`,
+            'delete the entry',
+          ),
+        ]
   })
 }

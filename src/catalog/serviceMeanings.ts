@@ -1,4 +1,4 @@
-/** Messages of the programs that runbook installs and starts: systemd, balancers, the registry and its storage, package managers. */
+/** Known error messages of systemd, load balancers, the registry, its storage and package managers. */
 export const serviceMeanings = [
   {
     said: /cgroup mountpoint does not exist|Devices cgroup isn't mounted|cannot find cgroup mount destination/i,

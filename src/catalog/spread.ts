@@ -1,10 +1,7 @@
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 
-/**
- * The site whose loss takes the majority of a group with it, when the playbook names more than one site and the group
- * has three members or more. 3 members spread 1-1-1, 5 spread 2-2-1.
- */
+/** Finds a site whose outage would cost a group its majority. Needs at least two sites and three members. */
 export function deadlySite(
   topology: Topology,
   members: readonly HostName[],

@@ -6,56 +6,55 @@ import { lines as dtr } from './dtr/support.ts'
 import type { SupportLine } from './supportLine.ts'
 import { lines as ucp } from './ucp/support.ts'
 
-/** What is known of each product's lines, oldest first. */
+/** The known release lines of each product with their support dates, oldest first. */
 export const supportLines: { readonly [product in Supported]: readonly SupportLine[] } = { docker, ucp, dtr }
 
 export interface SupportEnd extends SupportLine {
-  /** Where no date is published: the nearest later line that has one. An older line is not supported for longer than that. */
+  /** If no date is published: the nearest later release line with a date, which serves as an upper bound. */
   readonly later?: Required<SupportLine>
 }
 
-/**
- * When support of a version ends, or ended. Pure: whether that is over, the caller's clock says.
- * @param own dates of the playbook, which win
- */
+/** Returns the end of support for a version. Dates in the playbook override the built-in dates. */
 export function endOfSupport(
   product: Supported,
   version: string,
-  own: readonly OwnSupport[] = [],
+  overrides: readonly OwnSupport[] = [],
 ): SupportEnd {
-  const lines = linesOf(product, own)
+  const lines = linesOf(product, overrides)
   const found = lines.find(({ line }) => coversVersion(line, version)) ?? {
     line: components(version).slice(0, 2).join('.'),
   }
   if (found.ends !== undefined) return found
   const later = lines.find(
-    (one): one is Required<SupportLine> => one.ends !== undefined && compareVersions(one.line, version) > 0,
+    (entry): entry is Required<SupportLine> =>
+      entry.ends !== undefined && compareVersions(entry.line, version) > 0,
   )
   return later === undefined ? found : { ...found, later }
 }
 
-/** Later lines of a product whose support is not known to end by that day ('YYYY-MM-DD'), oldest first. */
+/** Lists the later release lines that are still supported after `day` ('YYYY-MM-DD'), oldest first. */
 export function supportedAfter(
   product: Supported,
   version: string,
   day: string,
-  own: readonly OwnSupport[] = [],
+  overrides: readonly OwnSupport[] = [],
 ): readonly string[] {
-  return linesOf(product, own)
+  return linesOf(product, overrides)
     .filter(({ line }) => compareVersions(line, version) > 0)
     .filter(({ line }) => {
-      const { ends, later } = endOfSupport(product, line, own)
+      const { ends, later } = endOfSupport(product, line, overrides)
       return (ends ?? later?.ends ?? '9999') > day
     })
     .map(({ line }) => line)
 }
 
-function linesOf(product: Supported, own: readonly OwnSupport[]): readonly SupportLine[] {
-  const corrected = own
-    .filter(one => one.product === product)
+function linesOf(product: Supported, overrides: readonly OwnSupport[]): readonly SupportLine[] {
+  const corrected = overrides
+    .filter(entry => entry.product === product)
     .map(({ line, ends }) => ({ line, ends, source: '`support` of the playbook' }))
   const others = supportLines[product].filter(
-    ({ line }) => !corrected.some(one => coversVersion(one.line, line) || coversVersion(line, one.line)),
+    ({ line }) =>
+      !corrected.some(entry => coversVersion(entry.line, line) || coversVersion(line, entry.line)),
   )
   return [...corrected, ...others].sort((a, b) => compareVersions(a.line, b.line))
 }

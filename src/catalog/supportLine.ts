@@ -1,12 +1,12 @@
-/** Versions that are supported together, and until when. */
+/** A release line (versions that share their support period) and its end of support. */
 export interface SupportLine {
-  /** '3.2', or '25' for all of 25.x. */
+  /** A version prefix, such as '3.2', or '25' for all of 25.x. */
   readonly line: string
-  /** The day on which support ends, 'YYYY-MM-DD'. Absent: nobody publishes one. */
+  /** The day on which support ends, as 'YYYY-MM-DD'; absent if no date is published. */
   readonly ends?: string
-  /** Who says so: a public address, or the playbook. Stands beside every `ends`. */
+  /** Source of the date: a URL or the playbook. Always set together with `ends`. */
   readonly source?: string
 }
 
-/** Docker's own table is gone from the web; chapter 11 of this book has a copy. */
+/** Docker's lifecycle table is no longer online; chapter 11 of this book has a copy. */
 export const DOCKER_LIFECYCLE = 'https://subscription.packtpub.com/book/cloud-and-networking/9781839211898'

@@ -2,17 +2,14 @@ import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { swarmIn } from './swarm/swarmIn.ts'
 
-/**
- * The hosts that something of the playbook runs on. Left out, so that nobody asks or locks them: hosts that others are only reached through, which may
- * have no shell, and, where there is no cluster, those that no step names.
- */
+/** Returns the hosts to query and lock: no pure jump hosts and, without a swarm, only hosts that are used. */
 export function usedHosts(topology: Topology): HostName[] {
   const { ways, named, all } = partsOf(topology)
   if (named.size === 0) return all
   return all.filter(host => named.has(host) || (swarmIn(topology) !== undefined && !ways.has(host)))
 }
 
-/** The hosts that a run of any version may hold: also those that nothing runs on today, but for mere ways to others. */
+/** Returns all hosts that an earlier run may have locked: every host except pure jump hosts. */
 export function lockableHosts(topology: Topology): HostName[] {
   const { ways, named, all } = partsOf(topology)
   return all.filter(host => named.has(host) || !ways.has(host))

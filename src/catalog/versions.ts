@@ -5,9 +5,8 @@ import type { Topology } from '../playbook/topology.ts'
 import { brokenAt, saying } from './upgrades/rules.ts'
 
 /**
- * Which versions were released for each other, by their release notes,
- * from 3.4 on partly inferred from Mirantis' pages. The vendor's own matrix is no
- * longer public, so what is not in here is a warning and not an error.
+ * Compatible versions according to the release notes; from 3.4 on partly inferred from Mirantis' pages. The vendor's
+ * matrix is no longer public, so an unlisted combination is only a warning.
  */
 const pairs: {
   readonly [ucp: string]: { readonly engines: readonly string[]; readonly dtr: readonly string[] }
@@ -28,8 +27,8 @@ export const versionPages: readonly RulePage[] = [
   {
     code: 'RB0401',
     severity: 'warning',
-    title: 'Engine and UCP versions do not belong together',
-    why: 'UCP is tested with the engine of its bundle: 3.1 with 18.09, 3.2 and 3.3 with 19.03, 3.4 to 3.7 with 20.10, 23 and 25. MKE 3.8 wants 23.0.1 or later, MKE 3.9 wants 25.0.12 or later, and engine 29 wants MKE 3.8.11 or later.',
+    title: 'The Docker Engine and UCP versions are not compatible',
+    why: 'UCP is tested with the engine of its bundle: 3.1 with 18.09, 3.2 and 3.3 with 19.03, 3.4 to 3.7 with 20.10, 23 and 25. MKE 3.8 requires 23.0.1 or later, MKE 3.9 requires 25.0.12 or later, and engine 29 requires MKE 3.8.11 or later.',
     fix: 'Use the engine version in the message, or accept the finding with a reason.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/release-notes.md'],
@@ -37,8 +36,8 @@ export const versionPages: readonly RulePage[] = [
   {
     code: 'RB0402',
     severity: 'warning',
-    title: 'UCP and DTR versions do not belong together',
-    why: 'These belong together: UCP 3.0 and DTR 2.5, 3.1 and 2.6, 3.2 and 2.7, 3.3 and 2.8, MKE 3.4 to 3.8 and MSR 2.9, MKE 3.6 to 3.9 and MSR 2.10. MSR 2.10 is also the only one that was released for engine 29.',
+    title: 'The UCP and DTR versions are not compatible',
+    why: 'Compatible versions: UCP 3.0 and DTR 2.5, 3.1 and 2.6, 3.2 and 2.7, 3.3 and 2.8, MKE 3.4 to 3.8 and MSR 2.9, MKE 3.6 to 3.9 and MSR 2.10. MSR 2.10 is also the only one that was released for engine 29.',
     fix: 'Use the version in the message, or accept the finding with a reason.',
     acceptable: true,
     sources: [
@@ -108,7 +107,7 @@ export function ucpVersionRules({ ucp, docker }: Topology): readonly Finding[] {
   const message = `engine ${docker.version} was not released for UCP ${ucp.version}`
   if (!pair.engines.some(engine => agrees(engine, docker.version)))
     return [find('RB0401', ['docker', 'version'], message, `use ${pair.engines.join(' or ')}`)]
-  // Lines go together, and some of their patches do not.
+  // The minor versions are compatible, but some patch releases are not.
   const [rule] = brokenAt({ engine: docker.version, ucp: ucp.version })
   return rule ? [find('RB0401', ['docker', 'version'], message, saying(rule))] : []
 }
@@ -151,17 +150,16 @@ export function dtrVersionRules({ ucp, dtr, docker }: Topology): readonly Findin
       'RB0402',
       path,
       `DTR ${dtr.version} was not released for UCP ${ucp.version}`,
-      `use ${pair.dtr.map(one => `${one}.x`).join(' or ')}, or another UCP`,
+      `use ${pair.dtr.map(dtrLine => `${dtrLine}.x`).join(' or ')}, or another UCP`,
     ),
   ]
 }
 
-/** '3.2' of '3.2.6'. */
 function line(version: string): string {
   return components(version).slice(0, 2).join('.')
 }
 
-/** As far as both say anything, they say the same: '23' and '23.0.8' agree, '19.03' and '19.3' too. */
+/** True if the versions are equal in all components that both have, such as '23' and '23.0.8'. */
 function agrees(a: string, b: string): boolean {
   const [left, right] = [components(a), components(b)]
   return left.every((component, i) => right[i] === undefined || right[i] === component)

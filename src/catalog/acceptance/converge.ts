@@ -15,56 +15,52 @@ const section = 'Acceptance'
 const NAME = 'runbook-check'
 const TAG = 'proof'
 
-/**
- * The main job, tried from outside: log in and push a small image under the name clients use, so through the balancer; then
- * pull manifest and blobs by digest through every single replica. Where the image is there and whole, nothing is done.
- */
+/** Tests DTR by pushing a small image through the load balancer and pulling it from every replica. */
 export const converge: Play = context => {
   const wanted = wantedOf(context.topology)
   if (!wanted || !canPush(context)) return []
-  // What is pushed under the name that clients use arrives elsewhere then.
+  // After a migration the public name leads to another registry, so a push would not reach DTR.
   if (context.topology.loadBalancer?.dtr?.servedBy) return []
   const donor = donorOf(wanted, context.facts)
   const client = clientOf(context.topology, donor)
   const trusted = mayBeBrought(trust(wanted, donor, client, context.after), wanted, context.facts)
-  // Where a replica gives the image, or is down, the storage may have it: one that comes is only looked at, after the others.
-  // Where none of them listens and one is only down, whether it has to be pushed shows when they are back.
+  // If the storage may already hold the image, new replicas only pull it, after the other replicas.
   const { replicas } = wanted.dtr
-  // So is one that does not listen where it shall: it is down, or moves to another port.
-  const isComing = (one: ReplicaSpec): boolean =>
-    answerTo(askImage(wanted, one), context.facts) === null ||
-    (isDown(wanted, one, context.facts) && answerTo(askPing(one), context.facts) === null)
+  // A replica that is down or is moving to another port counts as new too.
+  const isComing = (replica: ReplicaSpec): boolean =>
+    answerTo(askImage(wanted, replica), context.facts) === null ||
+    (isDown(wanted, replica, context.facts) && answerTo(askPing(replica), context.facts) === null)
   const coming = replicas.filter(isComing)
   const newcomers = coming.length < replicas.length ? coming : []
-  const isThere = replicas.some(
-    one =>
-      !newcomers.includes(one) &&
-      (isDown(wanted, one, context.facts) || holds(isWhole(wanted, one), context.facts)),
+  const mayHaveImage = replicas.some(
+    replica =>
+      !newcomers.includes(replica) &&
+      (isDown(wanted, replica, context.facts) || holds(isWhole(wanted, replica), context.facts)),
   )
-  const looked = isThere ? newcomers : []
-  const pushed = proof(wanted, donor, client, [trusted.id], looked)
+  const pullOnly = mayHaveImage ? newcomers : []
+  const pushed = proof(wanted, donor, client, [trusted.id], pullOnly)
   const isMaybeThere =
-    replicas.every(one => answerTo(askPing(one), context.facts) === null) &&
-    replicas.some(one => isDown(wanted, one, context.facts))
-  const mayFollow = { checks: pushed.goal, hosts: replicas.map(one => one.host) }
+    replicas.every(replica => answerTo(askPing(replica), context.facts) === null) &&
+    replicas.some(replica => isDown(wanted, replica, context.facts))
+  const mayFollow = { checks: pushed.goal, hosts: replicas.map(replica => replica.host) }
   return [
     trusted,
     isMaybeThere ? { ...pushed, mayFollow } : pushed,
-    ...looked.map(one => look(wanted, one, [pushed.id])),
+    ...pullOnly.map(replica => look(wanted, replica, [pushed.id])),
   ]
 }
 
-/** Nothing could be told of it, on a host of which other things could be. */
+/** True if the replica's host answered other queries but not the query for the test image. */
 function isDown(wanted: Wanted, replica: ReplicaSpec, facts: Facts): boolean {
-  const isAsked = [...facts.keys()].some(key => splitKey(key).host === replica.host)
-  return isAsked && answerTo(askImage(wanted, replica), facts) === undefined
+  const hostAnswered = [...facts.keys()].some(key => splitKey(key).host === replica.host)
+  return hostAnswered && answerTo(askImage(wanted, replica), facts) === undefined
 }
 
 function isWhole(wanted: Wanted, replica: ReplicaSpec): Check {
   return { ...askImage(wanted, replica), is: { whole: true } }
 }
 
-/** The image that is there already comes through a replica that is new, or was down: nothing is pushed for that. */
+/** Returns the step that pulls the existing test image through a new or restarted replica. */
 function look(wanted: Wanted, replica: ReplicaSpec, needs: readonly StepId[]): Step {
   const goal = [isWhole(wanted, replica)]
   return {
@@ -82,27 +78,23 @@ function look(wanted: Wanted, replica: ReplicaSpec, needs: readonly StepId[]): S
   }
 }
 
-/**
- * Without a licence a registry answers every push with 402. The playbook brings one, or the cluster is seen to have one;
- * otherwise the acceptance would only fail at the end of a good run.
- */
+/** True if the playbook or the cluster has a licence. Without a licence, DTR rejects every push with HTTP 402. */
 export function canPush({ topology, facts }: Pick<Context, 'topology' | 'facts'>): boolean {
   const { ucp } = topology
   return ucp?.license !== undefined || (ucp?.managers ?? []).some(host => holds(isLicensed(host), facts))
 }
 
-/** Where the login and push happen: an application worker, as its users would, else the first replica's host. */
+/** Picks the host that pushes the test image: a worker without a replica, or else the given replica's host. */
 export function clientOf({ ucp, dtr }: Topology, donor: ReplicaSpec): HostName {
-  const holders = dtr?.replicas.map(one => one.host) ?? []
+  const holders = dtr?.replicas.map(replica => replica.host) ?? []
   return ucp?.workers.find(host => !holders.includes(host)) ?? donor.host
 }
 
-/** The name images are called by: host of the external URL, with its port where it is not 443. */
+/** Returns the registry part of image names: the URL's host, with the port unless it is 443. */
 export function registryName(externalUrl: string): string {
   return new URL(externalUrl).host
 }
 
-/** The proof image as seen through one replica. */
 export function askImage(wanted: Wanted, replica: ReplicaSpec): FactRef {
   return { fact: image.name, host: replica.host, args: imageOf(wanted, replica) }
 }
@@ -118,7 +110,7 @@ export function imageOf({ dtr, ucp }: Wanted, { httpsPort }: ReplicaSpec) {
   }
 }
 
-/** The tag stands for the same image here as at the donor: what was pushed, and none of an earlier time. */
+/** Returns the check that the tag has the same digest on both replicas. */
 function isSame(wanted: Wanted, donor: ReplicaSpec, replica: ReplicaSpec): Check {
   const digest = { fact: { fact: tag.name, host: donor.host, args: imageOf(wanted, donor) }, pick: 'digest' }
   return {
@@ -129,10 +121,7 @@ function isSame(wanted: Wanted, donor: ReplicaSpec, replica: ReplicaSpec): Check
   }
 }
 
-/**
- * The client's engine trusts the registry. UCP distributes a registry's authority to /etc/docker/certs.d when it registers;
- * where that has not happened, the file is written from what the replica itself says at /ca, or from the playbook.
- */
+/** Installs DTR's CA certificate in the client's /etc/docker/certs.d, in case UCP has not distributed it. */
 function trust(wanted: Wanted, donor: ReplicaSpec, client: HostName, needs: readonly StepId[]): Step {
   const folder = `/etc/docker/certs.d/${registryName(wanted.dtr.externalUrl)}`
   const { certificates } = wanted.dtr
@@ -161,29 +150,26 @@ function trust(wanted: Wanted, donor: ReplicaSpec, client: HostName, needs: read
   }
 }
 
-/** Seen to be missing, the file may still come with a replica: UCP brings it to its nodes when a registry registers, if it can. */
+/** Marks a missing CA file as possibly installed by UCP when a replica registers. */
 function mayBeBrought(step: Step, { dtr }: Wanted, facts: Facts): Step {
   if (!step.goal.every(check => answerTo(check, facts) === null)) return step
-  return { ...step, mayFollow: { checks: step.goal, hosts: dtr.replicas.map(one => one.host) } }
+  return { ...step, mayFollow: { checks: step.goal, hosts: dtr.replicas.map(replica => replica.host) } }
 }
 
-/**
- * One step: on shared storage the push is what makes the image come whole through every replica, and the pulls by digest show
- * that it does.
- */
+/** Returns the step that pushes the test image and verifies it through the replicas. */
 function proof(
   wanted: Wanted,
   donor: ReplicaSpec,
   client: HostName,
   needs: readonly StepId[],
-  looked: readonly ReplicaSpec[],
+  pullOnly: readonly ReplicaSpec[],
 ): Step {
   const { adminUsername, adminPassword } = wanted.ucp
   const name = registryName(wanted.dtr.externalUrl)
   const image = `${adminUsername}/${NAME}`
   const admin = login(adminUsername, adminPassword)
-  const script = (text: string, ...words: readonly Value[]) => ['sh', '-c', text, ...words]
-  const made = script(
+  const script = (text: string, ...args: readonly Value[]) => ['sh', '-c', text, ...args]
+  const createRepository = script(
     repositoryScript,
     'runbook-acceptance-repository',
     String(donor.httpsPort),
@@ -191,8 +177,8 @@ function proof(
     NAME,
   )
   const pushed = script(pushScript, 'runbook-acceptance-push', name, image, TAG, adminUsername)
-  const replicas = wanted.dtr.replicas.filter(one => !looked.includes(one))
-  const goal = replicas.map(one => isWhole(wanted, one))
+  const replicas = wanted.dtr.replicas.filter(replica => !pullOnly.includes(replica))
+  const goal = replicas.map(replica => isWhole(wanted, replica))
   return {
     ...plain,
     id: `acceptance.push@${client}`,
@@ -202,11 +188,14 @@ function proof(
     host: client,
     needs,
     run: [
-      { exec: { argv: made, stdin: admin }, on: donor.host, timeoutSeconds: 120 },
+      { exec: { argv: createRepository, stdin: admin }, on: donor.host, timeoutSeconds: 120 },
       { exec: { argv: pushed, stdin: adminPassword }, timeoutSeconds: 300 },
-      // All at once. A storage with a cache in front shows a new blob to the others a little later.
+      // Poll all replicas together; cached storage may show a new blob with a delay.
       {
-        await: [...goal, ...replicas.filter(one => one !== donor).map(one => isSame(wanted, donor, one))],
+        await: [
+          ...goal,
+          ...replicas.filter(replica => replica !== donor).map(replica => isSame(wanted, donor, replica)),
+        ],
         withinSeconds: 90,
       },
     ],

@@ -4,16 +4,12 @@ import { member, textArg } from '../os/text.ts'
 import { curlUser } from '../dtr/facts.ts'
 import { pullScript, tagScript } from './scripts.ts'
 
-/**
- * The proof image as one replica gives it, pulled by digest under the registry's name over the replica's own loopback: null when
- * the tag or the replica is not there (of one that is down nothing can be told), `{digest, blobs, whole: true}`, or `{whole: false, broken}` when a manifest or blob does not add up or is
- * missing. args {registry, port, repository, ref, username, password}.
- */
+/** Pulls the test image by digest through the replica on a host. The result is unknown if the replica is down. */
 export const image: Fact = {
   name: 'acceptance.image',
   subject: (_, host) => `the test image on ${host}`,
   about:
-    'The proof image, pulled by digest through the replica on this host, args {registry, port, repository, ref, username, password}: null, {digest, blobs, whole: true}, or {whole: false, broken: digest}.',
+    'The test image, pulled by digest through the replica on this host, args {registry, port, repository, ref, username, password}: null, {digest, blobs, whole: true}, or {whole: false, broken: digest}.',
   scope: 'cluster',
   probe: args => ({
     argv: [
@@ -34,7 +30,7 @@ export const image: Fact = {
   },
 }
 
-/** What the tag of the proof image stands for at one replica, without the image itself. Replicas of one registry agree on it. */
+/** The digest of the test image's tag on one replica. All replicas of a registry must agree on the digest. */
 export const tag: Fact<{ readonly digest: string; readonly same?: boolean }> = {
   name: 'acceptance.tag',
   subject: (_, host) => `the test image's tag on ${host}`,
@@ -57,9 +53,10 @@ export const tag: Fact<{ readonly digest: string; readonly same?: boolean }> = {
     if (exit.code === 70) return null
     if (exit.code !== 0) return undefined
     if (exit.stdout.trim() === 'absent') return null
-    const [, digest, than] = /^digest (sha256:[0-9a-f]{64})\n(?:(same|other)\n)?$/.exec(exit.stdout) ?? []
+    const [, digest, comparison] =
+      /^digest (sha256:[0-9a-f]{64})\n(?:(same|other)\n)?$/.exec(exit.stdout) ?? []
     if (digest === undefined) return undefined
-    return { digest, ...(than !== undefined && { same: than === 'same' }) }
+    return { digest, ...(comparison !== undefined && { same: comparison === 'same' }) }
   },
 }
 

@@ -9,7 +9,7 @@ import type { StatusRow } from '../product.ts'
 import { canPush, clientOf, imageOf } from './converge.ts'
 import { frontScript } from './scripts.ts'
 
-/** Exit codes of curl, in the terms of a client of the registry. */
+/** Explanations of curl's exit codes. */
 const CURL_FAILURES: { readonly [code: number]: string } = {
   6: 'the name does not resolve',
   7: 'the connection is refused',
@@ -40,16 +40,16 @@ export const front: Fact<Pull> = {
     if (isMissing(exit, 'curl')) return null
     if (exit.code === undefined) return undefined
     const [line = ''] = masked(exit.stderr.trim()).split('\n')
-    const said = (/"message" *: *"([^"]+)/.exec(line)?.[1] ?? line).slice(0, 200)
+    const message = (/"message" *: *"([^"]+)/.exec(line)?.[1] ?? line).slice(0, 200)
     if (exit.code !== 0)
-      return { pulled: 'failed', why: CURL_FAILURES[exit.code] ?? `the registry answers '${said}'` }
+      return { pulled: 'failed', why: CURL_FAILURES[exit.code] ?? `the registry answers '${message}'` }
     const [word] = exit.stdout.trim().split(' ')
     if (word === 'broken') return { pulled: word, why: 'a manifest or layer does not match its digest' }
     return word === 'digest' ? { pulled: 'whole' } : word === 'absent' ? { pulled: word } : undefined
   },
 }
 
-/** The pull as a client does it, from the host that `apply` pushed from or another that answers. Undefined where DTR has no clients. */
+/** Queries a pull by DTR's public name from a reachable client host; undefined if clients do not use DTR. */
 export function askFront(topology: Topology, facts: Facts) {
   const wanted = wantedOf(topology)
   if (!wanted || !canPush({ topology, facts }) || topology.loadBalancer?.dtr?.servedBy) return undefined
@@ -61,13 +61,13 @@ export function askFront(topology: Topology, facts: Facts) {
   return client === undefined ? undefined : ask(front, client, { ...imageOf(wanted, donor), port })
 }
 
-/** The reason why a client's pull fails; undefined if it works or was not tried. */
+/** Returns why a client's pull fails; undefined if the pull works or was not tried. */
 export function findPullFailure(topology: Topology, facts: Facts): string | undefined {
   const question = askFront(topology, facts)
   return question && answerTo(question, facts)?.why
 }
 
-/** The reason why a client's push would fail, as far as that shows without writing. */
+/** Returns why a client's push would fail, as far as read-only checks can show. */
 export function findPushFailure(topology: Topology, facts: Facts): string | undefined {
   const [wanted, question] = [wantedOf(topology), askFront(topology, facts)]
   const pull = question && answerTo(question, facts)
@@ -79,7 +79,7 @@ export function findPushFailure(topology: Topology, facts: Facts): string | unde
   return cutOff.length === wanted.dtr.replicas.length ? 'no replica reaches the storage' : undefined
 }
 
-/** What a client gets: one row for a pull, and one for a push. */
+/** Returns the status rows for a client's pull and push. */
 export function frontRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const question = askFront(topology, facts)
   const pull = question && answerTo(question, facts)

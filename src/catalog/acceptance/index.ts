@@ -11,7 +11,7 @@ import { askFront, front, frontRows } from './front.ts'
 import { kinds } from './kinds.ts'
 import { model } from './model.ts'
 
-/** The registry tried as its users do, after everything else stands: login, push through the balancer, pull through every replica. */
+/** The end-to-end test of DTR that runs last: log in, push through the load balancer, pull from every replica. */
 export const acceptance: Product = {
   name: 'acceptance',
   wanted: topology => wantedOf(topology) !== undefined,
@@ -20,14 +20,14 @@ export const acceptance: Product = {
   plays: { converge },
   quorums: () => [],
   healthy,
-  status: (topology, seen) =>
-    canPush({ topology, facts: seen })
-      ? [...images(topology).map(check => row(check, seen)), ...frontRows(topology, seen)]
+  status: (topology, hostFacts) =>
+    canPush({ topology, facts: hostFacts })
+      ? [...images(topology).map(check => row(check, hostFacts)), ...frontRows(topology, hostFacts)]
       : [],
-  reports: (topology, seen) => [askFront(topology, seen) ?? []].flat(),
+  reports: (topology, hostFacts) => [askFront(topology, hostFacts) ?? []].flat(),
   rules: () => [],
-  findings: (topology, seen) =>
-    canPush({ topology, facts: seen })
+  findings: (topology, hostFacts) =>
+    canPush({ topology, facts: hostFacts })
       ? []
       : [
           {
@@ -52,23 +52,23 @@ export const acceptance: Product = {
   model,
 }
 
-function row(check: Check, seen: Facts): StatusRow {
+function row(check: Check, hostFacts: Facts): StatusRow {
   const common = { item: 'push and pull', host: check.host }
-  if (holds(check, seen))
+  if (holds(check, hostFacts))
     return { ...common, state: 'ok', detail: 'the proof image comes whole through this replica' }
-  const answer = answerTo(check, seen)
+  const answer = answerTo(check, hostFacts)
   if (answer === undefined) return { ...common, state: 'unknown', detail: 'could not tell' }
   if (answer === null) return { ...common, state: 'absent', detail: 'no proof image has been pushed' }
   return { ...common, state: 'degraded', detail: 'the proof image does not come whole through this replica' }
 }
 
-/** Every replica gives the proof image whole. */
+/** Returns the checks that every replica serves the test image intact. */
 function images(topology: Topology): readonly Check[] {
   const wanted = wantedOf(topology)
-  return wanted?.dtr.replicas.map(one => ({ ...askImage(wanted, one), is: { whole: true } })) ?? []
+  return wanted?.dtr.replicas.map(replica => ({ ...askImage(wanted, replica), is: { whole: true } })) ?? []
 }
 
-/** Nothing is claimed of a registry that has no licence by the playbook. */
+/** Returns no health checks if the playbook has no licence, because nothing can be pushed then. */
 function healthy(topology: Topology): readonly Check[] {
   return topology.ucp?.license === undefined ? [] : images(topology)
 }

@@ -12,17 +12,17 @@ import { exit } from '../os/model.ts'
 import { osOf } from '../os/bareHost.ts'
 import { licenseIn, twinUcp } from '../ucp/estate.ts'
 
-/** How the twin answers the scripts of the acceptance: repositories, push through the balancer, pull through one replica. */
+/** Simulates the acceptance scripts: creating the repository, pushing and pulling. */
 export const model: Model = (line, host, estate) => {
-  const [program, flag, , named = '', ...words] = line.argv
+  const [program, flag, , scriptName = '', ...args] = line.argv
   if (program !== 'sh' || flag !== '-c') return undefined
   const stdin = line.stdin ?? ''
-  if (named === 'runbook-acceptance-repository') return repository(estate, host, words, stdin)
-  if (named === 'runbook-acceptance-push')
-    return { tookMs: 4_000, finish: now => push(now, host, words, stdin) }
-  if (named === 'runbook-acceptance-pull') return pull(estate, host, words, stdin)
-  if (named === 'runbook-acceptance-front') return pullThroughFront(estate, words, stdin)
-  if (named === 'runbook-acceptance-tag') return tagSeen(estate, host, words, stdin)
+  if (scriptName === 'runbook-acceptance-repository') return repository(estate, host, args, stdin)
+  if (scriptName === 'runbook-acceptance-push')
+    return { tookMs: 4_000, finish: now => push(now, host, args, stdin) }
+  if (scriptName === 'runbook-acceptance-pull') return pull(estate, host, args, stdin)
+  if (scriptName === 'runbook-acceptance-front') return pullThroughFront(estate, args, stdin)
+  if (scriptName === 'runbook-acceptance-tag') return tagSeen(estate, host, args, stdin)
   return undefined
 }
 
@@ -42,7 +42,7 @@ function repository(
   return exit(0)
 }
 
-/** The replica that a client of the registry's name gets: one the balancer has up, or a healthy one where there is no balancer. */
+/** Returns a replica that a load balancer has up, or any healthy replica if no load balancer exists. */
 function frontOf(estate: Estate, dtr: TwinDtr): string | undefined {
   const balancers = Object.keys(estate.hosts).filter(host => peekBalancer(estate, host) !== undefined)
   if (balancers.length === 0) {
@@ -58,9 +58,9 @@ function frontOf(estate: Estate, dtr: TwinDtr): string | undefined {
     const up =
       found.kind === 'haproxy'
         ? (serversOf(found.config)['dtr_https'] ?? [])
-            .filter(one => serverState(estate, lb, 'dtr_https', one) === 'UP')
-            .map(one => one.host)
-        : Object.values(dtr.members).map(one => one.host)
+            .filter(server => serverState(estate, lb, 'dtr_https', server) === 'UP')
+            .map(server => server.host)
+        : Object.values(dtr.members).map(member => member.host)
     const id = Object.keys(dtr.members).find(key => up.includes(dtr.members[key]?.host ?? ''))
     if (id !== undefined) return id
   }
@@ -107,17 +107,17 @@ function push(
     )
   }
   const image = `${registry}/${name}:${tag}`
-  const said = `Login Succeeded\nThe push refers to repository [${registry}/${name}]\n`
+  const output = `Login Succeeded\nThe push refers to repository [${registry}/${name}]\n`
   if (!dtr.repositories.includes(name))
-    return exit(1, said, `denied: requested access to the resource is denied\n`)
+    return exit(1, output, `denied: requested access to the resource is denied\n`)
   const member = Object.values(estate.hosts).length > 0 ? dtr.members[front] : undefined
   if (licenseIn(swarmOf(estate, member?.host ?? '')?.swarm) === undefined) {
-    return exit(1, said, 'Error: Status 402 trying to push repository: "DTR doesn\'t have a license"\n')
+    return exit(1, output, 'Error: Status 402 trying to push repository: "DTR doesn\'t have a license"\n')
   }
-  if (dtr.readOnly === true) return exit(1, said, 'denied: the registry is read-only\n')
+  if (dtr.readOnly === true) return exit(1, output, 'denied: the registry is read-only\n')
   const digest = `sha256:${createHash('sha256').update(image).digest('hex')}`
   dtr.tags[`${name}:${tag}`] = { digest, stores: [storeName(estate, dtr, front)] }
-  return exit(0, `${said}${tag}: digest: ${digest} size: 525\n`)
+  return exit(0, `${output}${tag}: digest: ${digest} size: 525\n`)
 }
 
 function pull(
@@ -139,7 +139,7 @@ function pull(
     ? Object.entries(dtr.tags).find(([tag, one]) => tag.startsWith(`${name}:`) && one.digest === ref)?.[1]
     : dtr.tags[`${name}:${ref}`]
   if (!found) return exit(0, 'absent\n')
-  // Metadata is replicated, blobs are not: a replica on another storage knows the tag and has nothing behind it.
+  // Metadata is replicated but blobs are not, so a replica on different storage has the tag without its data.
   if (!found.stores.includes(storeName(estate, dtr, id))) return exit(0, `broken ${found.digest}\n`)
   return exit(0, `digest ${found.digest} blobs 2\n`)
 }
@@ -155,11 +155,11 @@ function pullThroughFront(
   return pull(estate, replica.host, [registry, String(replica.httpsPort), ...image], config)
 }
 
-/** Every replica has the metadata, also one that does not see the image. */
-function tagSeen(estate: Estate, host: string, words: readonly string[], config: string): Exit {
-  const seen = pull(estate, host, words, config)
-  const digest = /sha256:[0-9a-f]+/.exec(seen.stdout)?.[0]
-  if (digest === undefined) return seen
-  const than = words[4] === undefined ? '' : words[4] === digest ? 'same\n' : 'other\n'
-  return exit(0, `digest ${digest}\n${than}`)
+/** Simulates a tag lookup, which succeeds even on a replica that lacks the image's blobs. */
+function tagSeen(estate: Estate, host: string, args: readonly string[], config: string): Exit {
+  const result = pull(estate, host, args, config)
+  const digest = /sha256:[0-9a-f]+/.exec(result.stdout)?.[0]
+  if (digest === undefined) return result
+  const comparison = args[4] === undefined ? '' : args[4] === digest ? 'same\n' : 'other\n'
+  return exit(0, `digest ${digest}\n${comparison}`)
 }

@@ -1,12 +1,6 @@
-/**
- * Shell texts of the acceptance, each named by the word that follows it in argv. Credentials arrive on stdin and go to this
- * host's own loopback, except where the public name is what is being tested.
- */
+/** Shell scripts of the acceptance test. Credentials arrive on stdin and go to loopback, unless stated otherwise. */
 
-/**
- * Words: PORT NAMESPACE NAME; stdin: curl configuration with the login. Makes the repository unless it is there: a registry
- * refuses pushes to repositories it does not know.
- */
+/** Creates the repository, which DTR needs for a push. Arguments: PORT NAMESPACE NAME. Stdin: curl login config. */
 export const repositoryScript = `set -u
 config=$(cat)
 url=https://127.0.0.1:$1/api/v0/repositories/$2
@@ -21,10 +15,7 @@ case \${answer##*
 printf '%s\\n' "$answer" >&2
 exit 22`
 
-/**
- * Words: REGISTRY REPOSITORY TAG USER; stdin: password. Logs in, makes a tiny image on the spot, pushes it. The login lives in
- * a folder of its own that is gone afterwards, whatever happens.
- */
+/** Pushes a tiny image with a temporary login. Arguments: REGISTRY REPOSITORY TAG USER. Stdin: password. */
 export const pushScript = `set -u
 umask 077
 dir=$(mktemp -d) || exit 1
@@ -46,7 +37,7 @@ config=$(cat)
 name=\${registry%:*}
 own=https://$registry url=https://$name:$port`
 
-/** Needs `get` and `$challenge`, the headers of GET /v2/. */
+/** Obtains a pull token. Requires the function `get` and `$challenge`, the response headers of GET /v2/. */
 const LOG_IN = `denied='status 404'
 challenge=$(printf '%s' "$challenge" | tr -d '\\r' | grep -i '^www-authenticate:')
 case $challenge in
@@ -67,8 +58,8 @@ accept='Accept: application/vnd.docker.distribution.manifest.v2+json, applicatio
 first_of() { tr -d '\\n' | sed -n 's/.*"manifests" *: *\\[//p' | grep -o 'sha256:[0-9a-f]\\{64\\}' | head -n 1; }`
 
 /**
- * Words: REGISTRY PORT REPOSITORY …; stdin: curl configuration with the login. Beginning of what pulls through the replica on this host: after it
- * `as` is curl with the right to pull from the repository, `$url` the registry, `$accept` the manifests that are read.
+ * Script prefix that logs in to the local replica and defines `as` (authenticated curl), `$url` and `$accept`.
+ * Arguments: REGISTRY PORT REPOSITORY …. Stdin: a curl configuration with the login.
  */
 export const asPuller = `${READ_WORDS}
 get() { curl -sS -k --max-time 10 --resolve "$name:$port:127.0.0.1" -H "Host: $registry" "$@"; }
@@ -80,7 +71,7 @@ challenge=$(get -o /dev/null -D - "$url/v2/") || {
 }
 ${LOG_IN}`
 
-/** Behind `asPuller`: sets `digest` to that of the tag. Where there is none it prints `absent` and ends. */
+/** Sets `digest` to the tag's digest, or prints `absent` and exits. Must follow the login. */
 const READ_TAG = `head=$(as -o /dev/null -D - -w 'status %{http_code}\\n' -H "$accept" "$url/v2/$repository/manifests/$ref") || exit
 head=$(printf '%s' "$head" | tr -d '\\r')
 case $head in
@@ -93,15 +84,15 @@ digest=$(printf '%s\\n' "$head" | sed -n 's/^[Dd]ocker-[Cc]ontent-[Dd]igest: *//
 [ -n "$digest" ] || exit 22`
 
 /**
- * Words: REGISTRY PORT REPOSITORY TAG [DIGEST]; stdin: curl configuration with the login. Read-only: prints `digest D`, and whether that is DIGEST,
- * `same` or `other`; or `absent`.
+ * Prints `absent`, or `digest D` and then `same` or `other` if DIGEST is given. Arguments: REGISTRY PORT REPOSITORY TAG
+ * [DIGEST]. Stdin: a curl configuration with the login.
  */
 export const tagScript = `${asPuller}
 ${READ_TAG}
 echo "digest $digest"
 case \${5-} in '') ;; "$digest") echo same ;; *) echo other ;; esac`
 
-/** Behind `READ_TAG`: adds up the manifest and every blob that it names. */
+/** Verifies the checksums of the manifest and all its blobs. Must follow `READ_TAG`. */
 const CHECK_IMAGE = `sum() { echo "sha256:$(sha256sum | cut -d ' ' -f 1)"; }
 # A shell takes away the line ends behind a text.
 fetch() {
@@ -120,20 +111,17 @@ done
 echo "digest $digest blobs $count"`
 
 /**
- * Words: REGISTRY PORT REPOSITORY TAG-OR-DIGEST; stdin: curl configuration with the login. Read-only: pulls through the replica
- * on this host, under the registry's own name. Reads the tag's digest, then the manifest by that digest and every blob it
- * names, and adds each up. Prints \`digest D blobs N\`, or \`absent\`, or \`broken D\`. Ends with 70 where no replica is.
- * A login that was given a token and is then refused asked for a repository nobody has made: absent, as with 404.
- * The token endpoint is the one the registry names, and only under its own name: the login goes nowhere else.
+ * Pulls and verifies an image through the local replica. Prints `digest D blobs N`, `absent` or `broken D`. Exits with
+ * 70 if the host has no replica. The login is sent only to a token endpoint under the registry's name. Arguments:
+ * REGISTRY PORT REPOSITORY TAG-OR-DIGEST. Stdin: a curl configuration with the login.
  */
 export const pullScript = `${asPuller}
 ${READ_TAG}
 ${CHECK_IMAGE}`
 
 /**
- * Words and output as of `pullScript`, but by the registry's public name, so through the balancer. The password leaves this host, so the
- * certificate is checked as the engine checks it. With a token for pulls in hand it no longer is: layers may come from a store that has
- * another authority, and their digests are checked.
+ * Like `pullScript`, but through the load balancer. The certificate is verified while the password is sent. Later
+ * requests skip that, because layers may come from a store with another CA and their digests are checked.
  */
 export const frontScript = `${READ_WORDS}
 ca=/etc/docker/certs.d/$registry/ca.crt

@@ -14,12 +14,11 @@ const askConfig = (host: HostName) => ask(fileText, host, { path: haproxyPaths.c
 
 const askShared = (host: HostName) => ask(fileText, host, { path: paths.config })
 
-/** What is asked of hosts that a person says are balancers. */
 export function balancerQuestions(hosts: readonly HostName[]): readonly FactRef[] {
   return hosts.flatMap(host => [askConfig(host), askShared(host)])
 }
 
-/** The balancer section for hosts whose HAProxy runbook has configured; undefined, and said why, for any other. */
+/** Builds the `loadBalancer` section from HAProxy configurations written by runbook. Otherwise adds a to-do. */
 export function balancerOf(hosts: readonly HostName[], facts: Facts, todo: Say): BalancerSection | undefined {
   const texts = hosts.map(host => answerTo(askConfig(host), facts)?.text ?? '')
   const foreign = hosts.filter((_, i) => !texts[i]?.startsWith('# Written by runbook for '))
@@ -37,7 +36,7 @@ export function balancerOf(hosts: readonly HostName[], facts: Facts, todo: Say):
   }))
   const [first] = fronts
   if (first === undefined) return undefined
-  if (fronts.some(one => JSON.stringify(one) !== JSON.stringify(first)))
+  if (fronts.some(front => JSON.stringify(front) !== JSON.stringify(first)))
     todo(['loadBalancer'], 'the balancers are not configured alike; the first one is written here')
   const address = sharedAddress(hosts.map(host => answerTo(askShared(host), facts)?.text ?? ''))
   return {
@@ -50,7 +49,7 @@ export function balancerOf(hosts: readonly HostName[], facts: Facts, todo: Say):
   }
 }
 
-/** The members of a pool with their addresses, as the first balancer that has it names them. */
+/** Returns a pool's servers and their addresses, from the first load balancer that has the pool. */
 export function serversOf(
   hosts: readonly HostName[],
   pool: string,
@@ -66,18 +65,18 @@ export function serversOf(
   return {}
 }
 
-/** The address that runbook has them share. */
+/** Reads the virtual IP address from a keepalived configuration written by runbook. */
 function sharedAddress(texts: readonly string[]): ManagedBalancer['address'] {
-  const text = texts.find(one => one.startsWith('# Written by runbook for ')) ?? ''
+  const text = texts.find(config => config.startsWith('# Written by runbook for ')) ?? ''
   const ip = /virtual_ipaddress \{\s+(\S+)/.exec(text)?.[1]
   const routerId = Number(/virtual_router_id (\d+)/.exec(text)?.[1])
   if (ip === undefined) return undefined
   return routerId === routerIdOf(ip.split('/')[0] ?? '') ? ip : { ip, routerId }
 }
 
-/** Where a pool listens and under which name its members are checked, in a configuration that runbook wrote. */
+/** Reads a pool's bind address, port and health-check host name from a configuration written by runbook. */
 function frontend(text: string, pool: string): FrontendSpec | undefined {
-  // Earlier versions called the frontend like its backend, and wrote an `option httpchk` that ends with the name.
+  // Earlier versions named the frontend like its backend and put the host name in `option httpchk`.
   const listens = new RegExp(`^frontend ${pool}(?:_in)?\\n\\s+bind (\\S+):(\\d+)$`, 'm').exec(text)
   const name = new RegExp(`^backend ${pool}\\n(?:.*\\n)*?.*Host:\\\\ ([^\\s\\\\]+)`, 'm').exec(text)?.[1]
   const [, bind, port] = listens ?? []

@@ -13,55 +13,55 @@ import { askStoredLicense } from '../ucp/cluster.ts'
 import type { MemberNode } from '../docker/swarmFacts.ts'
 import { engine } from '../docker/facts.ts'
 
-/** What was found, and how it was reached. */
+/** Everything discovered about a cluster, and how its hosts were reached. */
 export interface Found {
   readonly name: string
-  /** Where the name comes from, for a person to judge it. */
+  /** Explains to the user where the name came from. */
   readonly nameFrom: string
   readonly ssh: SshDefaults
   readonly nodes: readonly MemberNode[]
-  /** Hosts that are no nodes, by name with their address: a person says that they are balancers. */
+  /** Load balancers named by the user, as a map from host name to address. */
   readonly balancers: { readonly [host: HostName]: string }
-  /** Nodes that could not be asked, with the reason. */
+  /** Unreachable nodes, each with its error message. */
   readonly unreachable: { readonly [host: HostName]: string }
   readonly admin: Admin
-  /** Why nobody logged in, when nobody did. */
+  /** The reason why no administrator login was made, if any. */
   readonly noLogin?: string
   readonly facts: Facts
-  /** The repository that is meant when a playbook names none. */
+  /** Returns the default image repository for a product version. */
   readonly publicRepository: (product: 'ucp' | 'dtr', version: string) => string
   readonly head: readonly string[]
 }
 
-/** A playbook that declares what was found. What could not be told is a remark, never a guess without one. Pure. */
-export function draftOf(found: Found): Draft {
-  const { nodes, facts, unreachable, admin } = found
+/** Drafts a playbook for the discovered cluster. Every guessed or missing value gets a remark. */
+export function draftOf(cluster: Found): Draft {
+  const { nodes, facts, unreachable, admin } = cluster
   const remarks: Remark[] = []
   const todo = (path: Remark['path'], text: string): void => void remarks.push({ path, text, todo: true })
   const note = (path: Remark['path'], text: string): void => void remarks.push({ path, text })
-  note(['name'], found.nameFrom)
+  note(['name'], cluster.nameFrom)
   const isWindows = (node: MemberNode): boolean => node.os.toLowerCase() === 'windows'
   const kept = nodes.filter(node => !isWindows(node))
   const keepNodes = nodes.filter(isWindows).map(node => node.hostname)
   const names = kept.map(node => node.hostname)
   note(['ssh'], 'taken to be the same for all nodes as for the manager that was asked')
   for (const { hostname, address } of kept) {
-    const said = unreachable[hostname]
+    const failure = unreachable[hostname]
     if (address === null) todo(['hosts', hostname], `the managers do not know the address of ${hostname}`)
-    if (said !== undefined)
+    if (failure !== undefined)
       todo(
         ['hosts', hostname],
-        `${hostname} could not be asked, so nothing is known of what it carries: ${said}`,
+        `${hostname} could not be asked, so nothing is known of what it carries: ${failure}`,
       )
   }
   const managers = kept.filter(node => node.role === 'manager').map(node => node.hostname)
   const replicas = replicasOf(names, facts)
-  const carriers = new Set(replicas.map(one => one.host))
+  const carriers = new Set(replicas.map(replica => replica.host))
   const workers = names.filter(name => !managers.includes(name) && !carriers.has(name))
-  const linux = ucpOf(found, managers, workers, names, todo, note)
+  const linux = ucpOf(cluster, managers, workers, names, todo, note)
   const keeping = keepNodes.length > 0 && { keepNodes }
   const ucp = linux && { ...linux, ...keeping }
-  // Who carries UCP, those say who could not be asked.
+  // Conclude that the swarm has no UCP only if a manager was reachable.
   const isPlain = !ucp && managers.some(host => unreachable[host] === undefined)
   const swarm = isPlain ? { ...plainSwarm(managers, workers, facts), ...keeping } : undefined
   if (keepNodes.length > 0)
@@ -69,8 +69,8 @@ export function draftOf(found: Found): Draft {
       ucp ? ['ucp', 'keepNodes'] : swarm ? ['swarm', 'keepNodes'] : ['hosts'],
       `runbook leaves Windows nodes alone: ${keepNodes.join(', ')}`,
     )
-  const dtr = ucp && dtrOf(found, replicas, todo, note)
-  const balancers = Object.keys(found.balancers)
+  const dtr = ucp && dtrOf(cluster, replicas, todo, note)
+  const balancers = Object.keys(cluster.balancers)
   const loadBalancer = balancerOf(balancers, facts, todo)
   if (balancers.length === 0 && !swarm)
     todo(
@@ -79,17 +79,17 @@ export function draftOf(found: Found): Draft {
     )
   const playbook: Playbook = {
     runbook: 1,
-    name: found.name,
-    ssh: found.ssh,
+    name: cluster.name,
+    ssh: cluster.ssh,
     hosts: Object.fromEntries([
       ...kept.map(({ hostname, address }) => [hostname, { address: address ?? hostname }] as const),
-      ...Object.entries(found.balancers).map(([name, address]) => [name, { address }] as const),
+      ...Object.entries(cluster.balancers).map(([name, address]) => [name, { address }] as const),
     ]),
     docker: { version: engineVersion(names, facts, todo) },
     ...(ucp && { ucp }),
     ...(swarm && { swarm }),
     ...(dtr && { dtr }),
-    ...(dtr && { storage: storageOf(settings(found, replicas)?.storage, todo, note) }),
+    ...(dtr && { storage: storageOf(settings(cluster, replicas)?.storage, todo, note) }),
     ...(loadBalancer && { loadBalancer }),
   }
   note(
@@ -101,7 +101,7 @@ export function draftOf(found: Found): Draft {
       ['ucp', 'adminUsername'],
       `secrets are references: ${admin.password.secret} is read when runbook runs, and stands nowhere`,
     )
-  return { playbook, remarks, head: found.head }
+  return { playbook, remarks, head: cluster.head }
 }
 
 type Say = (path: Remark['path'], text: string) => void
@@ -126,20 +126,23 @@ function engineVersion(names: readonly HostName[], facts: Facts, todo: Say): str
 }
 
 function ucpOf(
-  found: Found,
+  cluster: Found,
   managers: readonly HostName[],
   workers: readonly HostName[],
   names: readonly HostName[],
   todo: Say,
   note: Say,
 ): UcpSection | undefined {
-  const { facts, nodes, admin } = found
+  const { facts, nodes, admin } = cluster
   const seen = names.flatMap(host => answerTo(askNode(host), facts) ?? [])
-  const versions = [...new Set(seen.map(one => one.version))].sort(compareVersions)
+  const versions = [...new Set(seen.map(node => node.version))].sort(compareVersions)
   const version = versions.at(-1)
   if (version === undefined) {
-    const silent = Object.keys(found.unreachable).length > 0
-    ;(silent ? todo : note)(['hosts'], 'no node that was asked carries UCP: this is a swarm without it')
+    const hasUnreachable = Object.keys(cluster.unreachable).length > 0
+    ;(hasUnreachable ? todo : note)(
+      ['hosts'],
+      'no node that was asked carries UCP: this is a swarm without it',
+    )
     return undefined
   }
   if (versions.length > 1)
@@ -147,13 +150,13 @@ function ucpOf(
       ['ucp', 'version'],
       `nodes run ${versions.join(' and ')}: an upgrade stopped half way; the newer one is written here`,
     )
-  const repository = prefix(seen.find(one => one.version === version)?.image ?? '')
+  const repository = prefix(seen.find(node => node.version === version)?.image ?? '')
   const port = controllerPort(names, facts)
   if (port === undefined) todo(['ucp'], 'controllerPort: no controller that was asked runs; 443 is taken')
   const known = new Set([
     ...managers,
     ...nodes.filter(node => node.role === 'manager').flatMap(node => node.address ?? []),
-    // Names that UCP gives every one of its certificates by itself.
+    // UCP adds these names to all of its certificates.
     'localhost',
     '127.0.0.1',
     'kubernetes',
@@ -164,7 +167,7 @@ function ucpOf(
   const lists = managers
     .map(host => answerTo(ask(webNames, host, { port: port ?? 443 }), facts)?.names)
     .filter(names => names !== undefined)
-  // A name that only some have is that manager's own.
+  // Skip names that only some managers have; they are specific to a host.
   const sans = [...new Set(lists.flat())]
     .filter(name => !known.has(name) && lists.every(list => list.includes(name)))
     .sort()
@@ -189,7 +192,7 @@ function ucpOf(
   )
   return {
     version,
-    ...(repository !== '' && repository !== found.publicRepository('ucp', version) && { repository }),
+    ...(repository !== '' && repository !== cluster.publicRepository('ucp', version) && { repository }),
     managers: [...managers],
     ...(workers.length > 0 && { workers: [...workers] }),
     adminUsername: admin.username,
@@ -201,14 +204,14 @@ function ucpOf(
 }
 
 function dtrOf(
-  found: Found,
+  cluster: Found,
   replicas: readonly FoundReplica[],
   todo: Say,
   note: Say,
 ): DtrSection | undefined {
-  const versions = [...new Set(replicas.map(one => one.version).filter(one => one !== ''))].sort(
-    compareVersions,
-  )
+  const versions = [
+    ...new Set(replicas.map(replica => replica.version).filter(replica => replica !== '')),
+  ].sort(compareVersions)
   const version = versions.at(-1)
   if (version === undefined) return undefined
   if (versions.length > 1)
@@ -216,30 +219,31 @@ function dtrOf(
       ['dtr', 'version'],
       `replicas run ${versions.join(' and ')}: an upgrade stopped half way; the newer one is written here`,
     )
-  const told = settings(found, replicas)
-  const placed = told?.replicas ?? {}
+  const dtrSettings = settings(cluster, replicas)
+  const placed = dtrSettings?.replicas ?? {}
   const why =
-    found.noLogin ?? (told?.code === undefined ? 'no replica answered' : `the registry answered ${told.code}`)
-  if (!told?.host) todo(['dtr', 'externalUrl'], `the name clients use could not be read: ${why}`)
-  const strangers = Object.keys(placed).filter(id => !replicas.some(one => one.id === id))
-  for (const id of strangers)
+    cluster.noLogin ??
+    (dtrSettings?.code === undefined ? 'no replica answered' : `the registry answered ${dtrSettings.code}`)
+  if (!dtrSettings?.host) todo(['dtr', 'externalUrl'], `the name clients use could not be read: ${why}`)
+  const unknownIds = Object.keys(placed).filter(id => !replicas.some(replica => replica.id === id))
+  for (const id of unknownIds)
     todo(
       ['dtr', 'replicas'],
       `the database knows a member ${id} of which no host that was asked carries anything: a ghost, or its host could not be asked`,
     )
-  const repository = replicas.find(one => one.version === version)?.repository ?? ''
+  const repository = replicas.find(replica => replica.version === version)?.repository ?? ''
   note(['dtr'], 'certificates and extraFlags are not read: declare them when runbook shall see to them')
   return {
     version,
-    ...(repository !== '' && repository !== found.publicRepository('dtr', version) && { repository }),
-    externalUrl: `https://${told?.host || 'dtr.example.com'}`,
-    replicas: replicas.map(one => {
-      const httpPort = one.httpPort ?? placed[one.id]?.httpPort ?? 80
-      const httpsPort = one.httpsPort ?? placed[one.id]?.httpsPort ?? 443
-      if (!one.running) todo(['dtr', 'replicas'], `replica ${one.id} on ${one.host} does not run`)
+    ...(repository !== '' && repository !== cluster.publicRepository('dtr', version) && { repository }),
+    externalUrl: `https://${dtrSettings?.host || 'dtr.example.com'}`,
+    replicas: replicas.map(replica => {
+      const httpPort = replica.httpPort ?? placed[replica.id]?.httpPort ?? 80
+      const httpsPort = replica.httpsPort ?? placed[replica.id]?.httpsPort ?? 443
+      if (!replica.running) todo(['dtr', 'replicas'], `replica ${replica.id} on ${replica.host} does not run`)
       return {
-        host: one.host,
-        id: one.id,
+        host: replica.host,
+        id: replica.id,
         ...(httpPort !== 80 && { httpPort }),
         ...(httpsPort !== 443 && { httpsPort }),
       }
@@ -247,15 +251,15 @@ function dtrOf(
   }
 }
 
-/** What the first replica that let us in says of the registry; failing that, how one refused. */
+/** Returns DTR's settings from the first replica that accepted the login, or else the first error response. */
 function settings({ facts, admin }: Found, replicas: readonly FoundReplica[]) {
-  const said = replicas.flatMap(
+  const answers = replicas.flatMap(
     ({ host, httpsPort }) => answerTo(settingsOf(host, httpsPort ?? 443, admin), facts) ?? [],
   )
-  return said.find(one => one.host !== undefined) ?? said[0]
+  return answers.find(answer => answer.host !== undefined) ?? answers[0]
 }
 
-/** 'mirantis' of 'mirantis/ucp-agent:3.3.2'. */
+/** Returns an image's repository prefix, such as 'mirantis' for 'mirantis/ucp-agent:3.3.2'. */
 function prefix(image: string): string {
   return image.split('/').slice(0, -1).join('/')
 }

@@ -7,24 +7,23 @@ import { askMachine } from '../os/facts.ts'
 import { askStoredLicense } from '../ucp/cluster.ts'
 import { askNode, config, front, webNames } from '../ucp/facts.ts'
 
-/** The administrator that questions behind a login are put as. */
+/** The administrator account for queries that need a login. */
 export interface Admin {
   readonly username: string
   readonly password: { readonly secret: string }
 }
 
-/** What is asked of the manager whose address a person gave. */
+/** Returns the queries for the manager whose address the user gave. */
 export function firstQuestions(host: HostName): readonly FactRef[] {
   return [askMachine(host), askSwarm(host), ask(members, host)]
 }
 
-/** The nodes, sorted by hostname; undefined when the host did not name any: it is no manager, or there is no leader. */
+/** Returns the swarm's nodes sorted by hostname; undefined if the host is not a manager or sees no leader. */
 export function nodesOf(host: HostName, facts: Facts): readonly MemberNode[] | undefined {
-  const seen = answerTo(ask(members, host), facts)
-  return seen && seen.length > 0 ? seen : undefined
+  const nodes = answerTo(ask(members, host), facts)
+  return nodes && nodes.length > 0 ? nodes : undefined
 }
 
-/** What is asked of every node. */
 export function nodeQuestions(hosts: readonly HostName[]): readonly FactRef[] {
   return hosts.flatMap(host => [
     ...[askMachine(host), ask(engine, host), askSwarm(host), askNode(host), ask(front, host)],
@@ -32,7 +31,6 @@ export function nodeQuestions(hosts: readonly HostName[]): readonly FactRef[] {
   ])
 }
 
-/** A replica that a host carries. */
 export interface FoundReplica {
   readonly host: HostName
   readonly id: string
@@ -53,12 +51,12 @@ export function replicasOf(hosts: readonly HostName[], facts: Facts): readonly F
   })
 }
 
-/** UCP's port on the first host that tells one. */
+/** Returns the UCP controller's port from the first host that reports it. */
 export function controllerPort(hosts: readonly HostName[], facts: Facts): number | undefined {
   return hosts.map(host => answerTo(ask(front, host), facts)?.port).find(port => port) ?? undefined
 }
 
-/** What only the products themselves tell: names of UCP's certificate, and with a login the range of its pods and the settings of the registry. */
+/** Returns the queries for UCP's certificate names and, with a login, the pod range and DTR's settings. */
 export function productQuestions(
   hosts: readonly HostName[],
   facts: Facts,
@@ -79,12 +77,11 @@ export function productQuestions(
   ]
 }
 
-/** A section of UCP's configuration: the range of the pods comes with any. */
+/** Queries a section of UCP's configuration; the answer includes the pod address range. */
 export function podsOf(host: HostName, port: number, { username, password }: Admin) {
   return ask(config, host, { port, username, password: { ...password }, section: 'cluster_config' })
 }
 
-/** `dtr.settings` through one replica. */
 export function settingsOf(host: HostName, port: number, { username, password }: Admin) {
   return ask(settings, host, { port, username, password: { ...password } })
 }

@@ -12,49 +12,51 @@ import { storageOf as storeOf } from './storage.ts'
 
 type Say = (path: Remark['path'], text: string) => void
 
-/** What is asked of a host that may be a member of an open registry. */
+/** Returns the queries that detect an open registry on a host. */
 export function registryQuestions(host: HostName): readonly FactRef[] {
   return [askMachine(host), askSettings(host)]
 }
 
-/** Whether an open registry is on that host; undefined: there may be one, and how it is set up could not be read. */
+/** True if the host runs an open registry; undefined if its configuration could not be read. */
 export function isMember(host: HostName, facts: Facts): boolean | undefined {
-  const seen = answerTo(askSettings(host), facts)
-  return seen === undefined ? undefined : seen !== null
+  const settings = answerTo(askSettings(host), facts)
+  return settings === undefined ? undefined : settings !== null
 }
 
-/** What is mounted at the folder of its images. */
+/** Returns the query for the file system that is mounted at the registry's image folder. */
 export function folderQuestions(host: HostName, facts: Facts): readonly FactRef[] {
   const path = textOf(answerTo(askSettings(host), facts)?.storage['rootdirectory'])
   return path.startsWith('/') ? [ask(mountFact, host, { path })] : []
 }
 
-/** An open registry, found by one of its members. */
+/** An open registry, discovered from one of its members. */
 export interface FoundRegistry {
   readonly name: string
   readonly nameFrom: string
   readonly ssh: SshDefaults
-  /** The member that was asked. */
+  /** Address of the member that was queried. */
   readonly address: string
   readonly balancers: { readonly [host: HostName]: string }
   readonly facts: Facts
   readonly head: readonly string[]
 }
 
-/** A playbook that declares it. Members know nothing of each other: the balancer names them. Pure. */
+/** Drafts a playbook for the registry. Members do not know each other, so the list comes from the load balancer. */
 export function registryDraft(found: FoundRegistry): Draft {
   const { facts, address, balancers } = found
-  const seen = answerTo(askSettings(address), facts)
-  if (!seen) throw new Error(`${address} has no registry to tell of`)
+  const settings = answerTo(askSettings(address), facts)
+  if (!settings) throw new Error(`${address} has no registry to tell of`)
   const remarks: Remark[] = []
   const todo: Say = (path, text) => void remarks.push({ path, text, todo: true })
   const note: Say = (path, text) => void remarks.push({ path, text })
   note(['name'], found.nameFrom)
-  const fronts = Object.keys(balancers)
-  const loadBalancer = balancerOf(fronts, facts, todo)
-  const servers = Object.entries(serversOf(fronts, 'registry', facts))
-  const own = answerTo(askMachine(address), facts)?.hostname ?? address
-  const members = servers.some(([, at]) => at === address) ? servers : [[own, address] as const, ...servers]
+  const balancerHosts = Object.keys(balancers)
+  const loadBalancer = balancerOf(balancerHosts, facts, todo)
+  const servers = Object.entries(serversOf(balancerHosts, 'registry', facts))
+  const ownHostname = answerTo(askMachine(address), facts)?.hostname ?? address
+  const members = servers.some(([, at]) => at === address)
+    ? servers
+    : [[ownHostname, address] as const, ...servers]
   if (servers.length === 0)
     todo(
       ['registry', 'hosts'],
@@ -69,19 +71,24 @@ export function registryDraft(found: FoundRegistry): Draft {
       ...Object.entries(balancers).map(([host, at]) => [host, { address: at }] as const),
     ]),
     registry: sectionOf(
-      seen,
+      settings,
       members.map(([host]) => host),
       todo,
       note,
     ),
-    storage: storageOf(seen, bootMount(address, facts), todo, note),
+    storage: storageOf(settings, bootMount(address, facts), todo, note),
     ...(loadBalancer && { loadBalancer }),
   }
   return { playbook, remarks, head: found.head }
 }
 
-function sectionOf(seen: SeenRegistry, hosts: readonly HostName[], todo: Say, note: Say): RegistrySection {
-  const { port, uid, users, tls, mirrorOf, image, tokenServer } = seen
+function sectionOf(
+  settings: SeenRegistry,
+  hosts: readonly HostName[],
+  todo: Say,
+  note: Say,
+): RegistrySection {
+  const { port, uid, users, tls, mirrorOf, image, tokenServer } = settings
   todo(
     ['registry', 'secret'],
     'secrets are references, and no registry gives them away: set this one to REGISTRY_HTTP_SECRET or http.secret of the members, or to a new one that all will get',
@@ -101,11 +108,11 @@ function sectionOf(seen: SeenRegistry, hosts: readonly HostName[], todo: Say, no
   note(['registry'], 'what else its configuration says is replaced: `runbook plan` shows the difference')
   return {
     hosts: [...hosts],
-    version: seen.version.split('.').slice(0, 2).join('.'),
+    version: settings.version.split('.').slice(0, 2).join('.'),
     secret: 'env:REGISTRY_SECRET',
     ...(port !== 5000 && { port }),
-    ...adoptExternalUrl(seen, todo),
-    ...(seen.redirect !== undefined && { redirect: seen.redirect }),
+    ...adoptExternalUrl(settings, todo),
+    ...(settings.redirect !== undefined && { redirect: settings.redirect }),
     ...(users !== null &&
       users.length > 0 && { users: Object.fromEntries(users.map(name => [name, passwordOf(name)])) }),
     ...(tls && {
@@ -156,12 +163,12 @@ function adoptExternalUrl(
   return {}
 }
 
-/** 'env:ALICE_PASSWORD' of alice */
+/** Returns the secret reference for a user's password, such as 'env:ALICE_PASSWORD'. */
 function passwordOf(user: string): string {
   return `env:${user.toUpperCase().replaceAll(/[^A-Z0-9]+/g, '_')}_PASSWORD`
 }
 
-/** What the table of the system mounts there: with its options as somebody wrote them. */
+/** Returns the fstab entry for the image folder, which has the mount options as originally written. */
 function bootMount(host: HostName, facts: Facts): { readonly [name: string]: Json } {
   const [question] = folderQuestions(host, facts)
   return objectOf(member(question && facts.get(factKey(question)), 'boot'))
@@ -177,7 +184,7 @@ function storageOf(
   const folder = textOf(storage['rootdirectory'])
   const options = textOf(mount['options'])
   const [, server, path] = /^(.+?):(\/.*)$/.exec(textOf(mount['source'])) ?? []
-  // Only at the folder of its own runbook mounts an export itself.
+  // runbook mounts an NFS export only at its own standard folder.
   if (folder === paths.shared && server !== undefined && path !== undefined)
     return {
       kind: 'nfs',

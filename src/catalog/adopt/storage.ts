@@ -9,7 +9,7 @@ type StorageSection = NonNullable<Playbook['storage']>
 const KEYS =
   'the registry does not give its keys away: set these where runbook runs, or name other references'
 
-/** The storage section for what a registry says of its storage, its driver as `kind`; undefined: nobody told. */
+/** Builds the `storage` section from a registry's storage settings, which are undefined if unreadable. */
 export function storageOf(
   storage: { readonly [name: string]: Json } | undefined,
   todo: Say,

@@ -12,35 +12,35 @@ import { makingOf } from './plan.ts'
 import { type CreateArgs, createSteps } from './plays/create.ts'
 import { swarmIn } from '../swarm/swarmIn.ts'
 
-/** Those whose groups lose a member while a manager is archived. */
+/** Products whose quorums lose a member while a manager is stopped for the backup. */
 const watched = ['docker', 'ucp', 'swarm', 'dtr']
 
-/** The open registry is asked only where the set takes something of it. */
+/** The open registry is queried only if the backup includes it. */
 function openIn(topology: Topology): readonly string[] {
   return openPartOf(topology, new Map()) ? ['registry'] : []
 }
 
-/** The products for one set: nothing is converged; the groups are counted, since a manager is away for a moment. @param set its name */
+/** Returns the products for creating the backup set named `set`. They install nothing, but quorums still apply. */
 export function createProducts(set: string, args: CreateArgs): readonly Product[] {
   return products.map(product => {
     const { name } = product
     const wanted = (topology: Topology): boolean => product.wanted(topology)
     if (watched.includes(name))
       return { ...idle(product), wanted, quorums: (topology, facts) => product.quorums(topology, facts) }
-    // Which version runs and who answers steers the means.
+    // The backup steps need the load balancer's current state.
     if (name === 'loadBalancer') return { ...idle(product), wanted, asks: topology => product.asks(topology) }
     if (name !== 'backup') return idle(product)
     return {
       ...product,
       asks: topology =>
         products
-          .filter(one => [...watched, ...openIn(topology)].includes(one.name) && one.wanted(topology))
-          .flatMap(one => one.asks(topology)),
+          .filter(other => [...watched, ...openIn(topology)].includes(other.name) && other.wanted(topology))
+          .flatMap(other => other.asks(topology)),
       findings: (topology, facts) => [...openFindings(topology, facts), ...withoutSwarm(topology, facts)],
       plays: {
         converge: ({ topology, facts, after }) => {
-          const making = makingOf(topology, facts, set)
-          return making ? createSteps(making, args, after) : []
+          const backup = makingOf(topology, facts, set)
+          return backup ? createSteps(backup, args, after) : []
         },
       },
     }
@@ -49,7 +49,7 @@ export function createProducts(set: string, args: CreateArgs): readonly Product[
 
 const find = finder(restorePages)
 
-/** Nothing may be missing where a host could not tell. */
+/** Reports that no swarm exists to back up, but only if every manager confirms that. */
 function withoutSwarm(topology: Topology, facts: Facts): readonly Finding[] {
   const managers = swarmIn(topology)?.managers ?? []
   if (managers.length === 0 || !managers.every(host => swarmSays(facts, host, 'state') === 'inactive'))
@@ -59,7 +59,7 @@ function withoutSwarm(topology: Topology, facts: Facts): readonly Finding[] {
       'RB0537',
       ['backup'],
       `${managers.join(', ')} ${managers.length === 1 ? 'belongs' : 'belong'} to no swarm`,
-      '`runbook apply` makes the cluster, `runbook restore` brings back one that was lost',
+      'run `runbook apply` to create the cluster, or `runbook restore` to recover a lost cluster',
     ),
   ]
 }

@@ -4,7 +4,7 @@ import { fieldsOf, isObject, member, parseJson, textArg } from '../os/text.ts'
 import { STORED } from './openScripts.ts'
 import { NAMES, PART, SET, SETS } from './scripts.ts'
 
-/** Where hosts remember which sets there are. Managers do, so that any of them can say how old the newest is. */
+/** Folder in which every manager records the backup sets, so that any manager can report the newest. */
 export const LEDGER = '/var/lib/runbook/backups'
 
 export const part: Fact<{ readonly kept: boolean; readonly staged: boolean }> = {
@@ -39,21 +39,21 @@ export const set: Fact = {
   },
 }
 
-/** A set as our own steps have written it down on a manager. */
+/** A backup set as recorded on a manager. */
 export type KnownSet = {
   readonly set: string
   readonly ageSeconds: number
   readonly complete?: boolean
   readonly verified?: boolean
-  /** It was brought back here, not made. */
+  /** True if the set was restored on this host rather than created here. */
   readonly restored?: boolean
   readonly parts?: readonly string[]
   readonly versions?: { readonly [product: string]: string }
-  /** The id of its swarm. */
+  /** The id of the swarm that was backed up. */
   readonly swarm?: string
 }
 
-/** Ages are by the host's own clock, so no two clocks are compared. */
+/** Ages are computed with the host's own clock, so clock skew does not matter. */
 export const sets: Fact<readonly KnownSet[]> = {
   name: 'backup.sets',
   about:
@@ -69,7 +69,7 @@ export const sets: Fact<readonly KnownSet[]> = {
     for (const line of lines.slice(1, -1)) {
       const [, at = '', text = ''] = /^set=(\d+) (.*)$/.exec(line) ?? []
       const seen = parseJson(text)
-      // A line that cannot be read is no set; that there is one more does not make the others unknown.
+      // Skip unreadable records; the other records stay valid.
       if (isObject(seen))
         found.push({ ...(seen as Omit<KnownSet, 'ageSeconds'>), ageSeconds: now - Number(at) })
     }
@@ -77,7 +77,7 @@ export const sets: Fact<readonly KnownSet[]> = {
   },
 }
 
-/** Sets come and go without the cluster being another one, so their names are no part of what a plan was made from. */
+/** Volatile, because creating a backup must not make a saved plan stale. */
 export const names: Fact<readonly string[]> = {
   name: 'backup.names',
   about: 'The names of all backup sets that were ever begun from here, sorted: a new set takes another.',
@@ -109,7 +109,6 @@ export const stored: Fact<'some' | 'begun' | 'restored'> = {
 
 export const facts: readonly Fact[] = [part, set, sets, names, stored]
 
-/** The archive was made and is in the store. */
 export function isKept(host: HostName, folder: string, file: string): Check {
   return { ...ask(part, host, { folder, file }), is: { kept: true, staged: false } }
 }

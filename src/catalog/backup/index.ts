@@ -7,10 +7,7 @@ import { restorePages } from './pages.ts'
 import { pages, rules } from './rules.ts'
 import { status } from './status.ts'
 
-/**
- * Backup and restore. It has no part in `apply`: `creating.ts` and `restoring.ts` are the same products under other plays, and this one lends its
- * facts, pages and model.
- */
+/** Provides the facts, help pages and simulation of backups. The steps are in `creating.ts` and `restoring.ts`. */
 export const backup: Product = {
   name: 'backup',
   wanted: topology => topology.backup !== undefined,

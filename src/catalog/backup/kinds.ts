@@ -1,13 +1,12 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-/** Pages of the steps of backup and restore. */
 export const kinds: readonly KindPage[] = [
   {
     kind: 'backup.papers',
     title: 'Save the playbook, the authorities, the licence and the unlock key',
     when: '`runbook backup create FILE`, before anything else.',
     does: 'Writes the description of the set, then an archive with the playbook, the CAs of swarm and UCP, the licence as the swarm has it, and the unlock key if there is one: no other archive contains it. Of an open registry alone: the playbook, its certificate and key, and its users with their hashes.',
-    care: 'Interrupts nobody. Contains keys: encrypt the store.',
+    care: 'Causes no downtime. The archive contains private keys, so encrypt the backup store.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],
   },
   {
@@ -15,7 +14,7 @@ export const kinds: readonly KindPage[] = [
     title: "Archive the swarm's state from one manager",
     when: '`runbook backup create FILE`.',
     does: 'Takes the manager out of the balancer, stops its engine, archives /var/lib/docker/swarm, starts the engine again and waits until it is healthy. Never the leader if there is another manager.',
-    care: 'Every group has one member less meanwhile: the plan shows the margin. The engine is started again whatever happens.',
+    care: 'While the manager is stopped, each quorum has one member less; the plan shows how many more may fail. Docker is restarted even if the backup fails.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],
   },
   {
@@ -23,7 +22,7 @@ export const kinds: readonly KindPage[] = [
     title: "Make UCP's own backup",
     when: '`runbook backup create FILE`.',
     does: 'From 3.2 on through POST /api/ucp/backup on the manager itself, so that a passphrase is not an argument; before that with the bootstrapper, whose output goes to a file.',
-    care: 'Interrupts nobody from 3.2 on. Before that, UCP on that manager stops meanwhile, so the manager is taken out of the balancer.',
+    care: 'Causes no downtime from UCP 3.2 on. Before that, UCP on that manager stops meanwhile, so the manager is taken out of the balancer.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-ucp.md'],
   },
   {
@@ -31,13 +30,13 @@ export const kinds: readonly KindPage[] = [
     title: "Archive the registry's metadata",
     when: '`runbook backup create FILE`, if the playbook has a registry.',
     does: 'Runs the bootstrapper of the running version, always through the same replica, without a terminal and with the log driver `none`.',
-    care: 'Interrupts nobody. Contains no images, no users and no vulnerability database.',
+    care: 'Causes no downtime. The archive contains no images, no users and no vulnerability database.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/backup.md'],
   },
   {
     kind: 'backup.images',
     title: 'Archive the images',
-    when: '`backup.images` has `copy`. An open registry in a folder needs no such line.',
+    when: '`backup.images` is set to `copy`, which is the default for an open registry that stores images in a folder.',
     does: "Archives the replica's volume, after the metadata, so that each tag of the set has its blobs. Of the open registry: tags first, then manifests, then layers, so that each tag is whole though clients push meanwhile.",
     care: 'Needs room for all images on that host.',
   },
@@ -45,14 +44,14 @@ export const kinds: readonly KindPage[] = [
     kind: 'backup.snapshot',
     title: 'Take a snapshot of the images',
     when: '`backup.images` names a command.',
-    does: 'Runs that command, after the metadata.',
+    does: 'Runs the snapshot command of `backup.images` after the registry metadata is archived.',
     care: 'The effect is up to your command. If its result is in doubt, a person is asked; it is never blindly run twice.',
   },
   {
     kind: 'backup.verify',
     title: 'Read a set back and check it',
     when: 'All parts of a set are in the store.',
-    does: 'Reads each archive back from the store, compares its digest, checks for the contents that the manuals require, writes SHA256SUMS, and tells every manager.',
+    does: 'Reads each archive back from the store, compares its digest, checks for the contents that the manuals require, writes SHA256SUMS, and records the set on every manager.',
     care: 'Changes nothing else. A set without SHA256SUMS is incomplete.',
   },
   {
@@ -84,21 +83,21 @@ export const kinds: readonly KindPage[] = [
     title: 'Connect the restored registry to its NFS export',
     when: 'The playbook mounts the export with options, which `restore` does not take.',
     does: 'Runs `reconfigure` with the export, its options and --storage-migrated, so that the tags stay. Replicas that join inherit export and options.',
-    care: 'Nobody pulls yet: the balancer comes later.',
+    care: 'Clients are not affected: the load balancer is configured later.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
   },
   {
     kind: 'restore.images',
     title: 'Restore images',
-    when: 'The set contains them.',
-    does: "Unpacks the missing ones into the replica's storage. The open registry gets its images before any member starts, into a storage that has none (RB0536).",
+    when: 'The backup set contains images.',
+    does: "Unpacks the missing images into the replica's storage. The open registry gets its images before any member starts, into a storage that has none (RB0536).",
     care: 'Removes nothing, and leaves complete blobs alone: each is named by its digest. Tags are part of the metadata, and stay.',
   },
   {
     kind: 'restore.snapshot',
     title: 'Restore a snapshot of the images',
     when: 'The set names the command, and the registry is restored. Never for a registry that still exists (RB0535).',
-    does: 'Runs that command.',
+    does: 'Runs the snapshot restore command that the backup set records.',
     care: 'The effect is up to your command. Images pushed after the snapshot are lost.',
   },
 ]

@@ -16,12 +16,12 @@ import { askNode } from '../ucp/facts.ts'
 import { askImages } from './plays/openImages.ts'
 import type { BackupSet } from './set.ts'
 
-/** A part of the cluster that is not on the hosts. Only the backup store can tell whether it was lost or never existed. */
+/** A part of the cluster that is missing on the hosts. Only the backup store shows whether it ever existed. */
 export interface Loss {
   readonly recipe: RecipeName
-  /** The finding that reports it. RB1122 only warns, since the part is in use again. */
+  /** The code of the finding to report. RB1122 is only a warning, since the part is in use again. */
   readonly code: 'RB0806' | 'RB1120' | 'RB1122'
-  /** The state of the hosts, as the beginning of a message. */
+  /** Description of the hosts' state, used as the start of the message. */
   readonly seen: string
   /** The part's name in messages. */
   readonly part: 'cluster' | 'registry'
@@ -33,7 +33,7 @@ interface Surveyed {
   readonly facts: Facts
 }
 
-/** Returns the missing parts that the plan would install empty, in the order of a restore. `facts` include the answers to `lossQuestions`. */
+/** Returns the missing parts that the plan would install empty, in restore order. */
 export function findLosses(
   topology: Topology,
   surveyed: Surveyed,
@@ -47,7 +47,7 @@ export function findLosses(
   ].filter(loss => loss !== undefined)
 }
 
-/** Returns the questions that `findLosses` needs beyond those of a plan. A healthy cluster is asked none. */
+/** Returns the extra facts that `findLosses` needs; none for a healthy cluster. */
 export function lossQuestions(topology: Topology, surveyed: Surveyed): readonly FactRef[] {
   const registry = registryInDoubt(topology, surveyed)
   return registry?.hosts.flatMap(host => askImages(topology, '', host) ?? []) ?? []
@@ -79,7 +79,7 @@ function swarmIdsOf(topology: Topology, facts: Facts): readonly string[] {
   return (swarmIn(topology)?.managers ?? []).flatMap(host => swarmSays(facts, host, 'clusterId') ?? [])
 }
 
-/** A restore that broke off after its first step leaves the swarm of the set without UCP. */
+/** Detects a restored swarm without UCP, as left by a restore that stopped after its first step. */
 function findUcpLoss(topology: Topology, surveyed: Surveyed): Loss | undefined {
   const { facts } = surveyed
   const swarmIds = swarmIdsOf(topology, facts)
@@ -108,12 +108,12 @@ function findDtrLoss(topology: Topology, surveyed: Surveyed): Loss | undefined {
     code: 'RB0806',
     seen: 'no host has a replica of DTR',
     part: 'registry',
-    // The set of another swarm cannot be restored beside the swarm that runs.
+    // A backup of a different swarm cannot be restored into the running swarm.
     isIn: set => set.parts.includes('dtr') && swarmIds.includes(set.swarm.clusterId),
   }
 }
 
-/** Returns the open registry if the plan would start members and none of them still finds its test image. */
+/** Returns the open registry if the plan would start members and no member finds its test image. */
 function registryInDoubt(topology: Topology, surveyed: Surveyed): RegistrySpec | undefined {
   const { registry } = topology
   if (!registry || registry.mirrorOf) return undefined
@@ -136,13 +136,13 @@ function findImageLoss(topology: Topology, surveyed: Surveyed): Loss | undefined
       unseen: 'no host has the registry or sees its storage yet',
     }[storage],
     part: 'registry',
-    // A snapshot would set a storage that survived back in time. Copied images only fill an empty one.
+    // A snapshot would roll back surviving storage, so it only counts if the storage is empty.
     isIn: ({ registry: kept, images }) =>
       kept !== undefined && (images?.kind === 'copy' || (images?.kind === 'snapshot' && storage === 'empty')),
   }
 }
 
-/** Returns undefined if the storage has survived, or if it is out of reach, which other recipes handle. */
+/** Returns undefined if the storage is intact or unreachable; other recovery procedures handle the latter. */
 function judgeStorage(
   topology: Topology,
   registry: RegistrySpec,
@@ -169,7 +169,7 @@ function judgeStorage(
     view === null ? [0] : view && 'marks' in view ? [Object.keys(objectOf(view.marks)).length] : [],
   )
   const isBare = registry.hosts.every(host => answerTo(askMember(registry, host), facts) === null)
-  // A new host may only lack the NFS client. Installed members that are refused have lost the way, not the images.
+  // If installed members cannot reach the storage, the connection is broken and the images may be intact.
   if (!isBare && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined
   if (folders.some(folder => folder.isMounted && folder.has === null)) return 'empty'
   // Without a mount, only the markers of an earlier apply show that the storage is the old one.

@@ -1,7 +1,7 @@
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Loss } from './loss.ts'
 
-/** Pages of the findings that keep `apply` from installing anew beside a backup. */
+/** Help pages for the findings that stop `apply` from installing an empty cluster when a backup exists. */
 export const lossPages: readonly RulePage[] = [
   {
     code: 'RB1120',
@@ -39,7 +39,7 @@ export function warnOfRefill({ code, seen }: Loss, set: string): Finding {
   }
 }
 
-/** Returns the refusal to install anew what a set holds. */
+/** Returns the error that blocks a fresh install because a backup set contains the missing part. */
 export function refuseBesideSet(
   { code, seen, part }: Loss,
   set: { readonly name: string; readonly keptAt?: string },
@@ -55,7 +55,7 @@ export function refuseBesideSet(
   }
 }
 
-/** Returns the refusal to install while nobody knows whether the store has a set. */
+/** Returns the error that blocks a fresh install because the backup store cannot be read. */
 export function refuseUnreadStore({ seen, part }: Loss, reason: string, listCommand: string): Finding {
   return {
     code: 'RB1121',

@@ -12,17 +12,17 @@ import { clear, restoreSwarm, restoreUcp } from './modelRestore.ts'
 import { modelOpen } from './modelOpen.ts'
 import { pretendTar, pretendUntar } from './pretendTar.ts'
 
-/** How the twin answers the scripts of backup and restore. Archives are real tars, with the estate's own state in them. */
+/** Simulates the backup and restore scripts. The archives are real tar files that hold the simulated state. */
 export const model: Model = (line, host, estate) => {
-  const [program, flag, , named = '', ...words] = line.argv
+  const [program, flag, , scriptName = '', ...args] = line.argv
   if (program !== 'sh' || flag !== '-c') return undefined
-  const own = estate.hosts[host]
-  if (!own || !/^runbook-(backup|restore|store)-/.test(named)) return undefined
-  const { files } = own
-  const [folder = '', file = ''] = words
-  switch (named) {
+  const hostState = estate.hosts[host]
+  if (!hostState || !/^runbook-(backup|restore|store)-/.test(scriptName)) return undefined
+  const { files } = hostState
+  const [folder = '', file = ''] = args
+  switch (scriptName) {
     case 'runbook-backup-part': {
-      // The mark of images that were put back lies in their volume.
+      // The marker for restored images is stored in the replica's volume.
       const { content: volume = '' } = files[`${folder}/${file}.kept`] ?? {}
       if (volume !== '' && !peekEngine(estate, host).volumes[volume]?.files[folder]) return exit(0, 'end=1\n')
       return exit(
@@ -60,18 +60,18 @@ export const model: Model = (line, host, estate) => {
       files[`${folder}/images.wanted.kept`] = { content: '', mode: '0600' }
       return exit(0)
   }
-  const open = modelOpen(named, words, host, estate)
+  const open = modelOpen(scriptName, args, host, estate)
   if (open) return open
   if (!engineIsUp(estate, host)) return notFound('docker')
-  switch (named) {
+  switch (scriptName) {
     case 'runbook-backup-papers':
       return papers(files, folder, file, estate, host)
     case 'runbook-backup-swarm':
       return swarm(folder, host, estate)
     case 'runbook-backup-ucp':
-      return ucp(words, line.stdin ?? '', host, estate)
+      return ucp(args, line.stdin ?? '', host, estate)
     case 'runbook-backup-printed':
-      return printed(line, words, host, estate)
+      return printed(line, args, host, estate)
     case 'runbook-backup-images': {
       const tags = twinDtr(estate)?.tags ?? {}
       return put(
@@ -86,7 +86,7 @@ export const model: Model = (line, host, estate) => {
     case 'runbook-restore-nodes':
       return clear(host, estate)
     case 'runbook-restore-ucp':
-      return restoreUcp(folder, words.slice(1), host, estate)
+      return restoreUcp(folder, args.slice(1), host, estate)
     case 'runbook-restore-images': {
       if (!pretendUntar(files[`${folder}/images.tar`]?.content ?? ''))
         return exit(2, '', 'tar: not a tar archive\n')
@@ -100,7 +100,7 @@ export const model: Model = (line, host, estate) => {
   return undefined
 }
 
-/** Images were put back for a replica: the mark goes when its volumes go. */
+/** Marks a replica's images as restored. The marker disappears with the replica's volumes. */
 function broughtBack(
   files: EstateHost['files'],
   folder: string,
@@ -109,7 +109,8 @@ function broughtBack(
   host: string,
 ): Exit {
   const [name = '', volume] =
-    Object.entries(engineState(estate, host).volumes).find(([one]) => one.endsWith(`-${id}`)) ?? []
+    Object.entries(engineState(estate, host).volumes).find(([volumeName]) => volumeName.endsWith(`-${id}`)) ??
+    []
   if (volume) volume.files[folder] = 'restored'
   return put(files, `${folder}/images.restored.kept`, name)
 }
@@ -127,7 +128,7 @@ function sets(files: EstateHost['files'], folder: string, estate: Estate, host: 
   return exit(0, `now=${String(now)}\n${lines.join('')}end=1\n`)
 }
 
-/** @param port of UCP's controller; '' where there is none */
+/** @param port the UCP controller's port; '' without UCP */
 function papers(
   files: EstateHost['files'],
   folder: string,
@@ -145,7 +146,7 @@ function papers(
     files,
     `${folder}/papers.tar`,
     pretendTar({
-      // Only ASCII: the twin's archives are texts.
+      // Simulated archives are strings, so they may contain only ASCII.
       'playbook.yml': playbook.replaceAll(/[^\n -~]/g, '?'),
       'swarm-ca.pem': `-----BEGIN CERTIFICATE-----\n${sha256(swarm.id)}\n-----END CERTIFICATE-----\n`,
       ...(found && { 'ucp-ca.pem': found.ucp.ca }),
@@ -156,7 +157,7 @@ function papers(
 
 const STOPPED_MS = 15_000
 
-/** The engine is down while its state is archived, and comes back whatever becomes of the archive. */
+/** Simulates the swarm backup, during which the Docker engine is stopped. */
 function swarm(folder: string, host: string, estate: Estate): Exit | Pending {
   const archive = archiveOfSwarm(estate, host)
   if (archive === undefined) return exit(3, '', 'runbook: there is no /var/lib/docker/swarm\n')
@@ -174,8 +175,8 @@ function swarm(folder: string, host: string, estate: Estate): Exit | Pending {
   }
 }
 
-function ucp(words: readonly string[], stdin: string, host: string, estate: Estate): Exit | Pending {
-  const [port = '', folder = ''] = words
+function ucp(args: readonly string[], stdin: string, host: string, estate: Estate): Exit | Pending {
+  const [port = '', folder = ''] = args
   const found = controllerOn(estate, host)
   if (!found || String(found.ucp.controllerPort) !== port)
     return exit(7, '', `curl: (7) Failed to connect to 127.0.0.1 port ${port}: Connection refused\n`)
@@ -184,10 +185,10 @@ function ucp(words: readonly string[], stdin: string, host: string, estate: Esta
   if (username !== found.ucp.adminUsername || sha256(password) !== found.ucp.adminPasswordSha256)
     return exit(22, '', 'UCP refused the login of its administrator\n')
   if (!found.healthy) return exit(22, '', 'curl: (22) The requested URL returned error: 500\n')
-  const asked = JSON.parse(request) as { noPassphrase?: boolean; hostPath?: string; fileName?: string }
-  if (asked.hostPath !== `${folder}/ucp` || asked.fileName !== 'ucp.tar')
+  const options = JSON.parse(request) as { noPassphrase?: boolean; hostPath?: string; fileName?: string }
+  if (options.hostPath !== `${folder}/ucp` || options.fileName !== 'ucp.tar')
     return exit(22, '', 'curl: (22) The requested URL returned error: 400\n')
-  if (asked.noPassphrase !== true)
+  if (options.noPassphrase !== true)
     return exit(1, '', 'not modelled: an archive that UCP encrypts; `backup.encrypt` is\n')
   return {
     tookMs: 60_000,
@@ -199,14 +200,14 @@ function ucp(words: readonly string[], stdin: string, host: string, estate: Esta
   }
 }
 
-/** A bootstrapper whose output is the archive. */
+/** Simulates a UCP or DTR backup command that writes the archive to stdout. */
 function printed(
   line: Parameters<Model>[0],
-  words: readonly string[],
+  args: readonly string[],
   host: string,
   estate: Estate,
 ): Exit | Pending {
-  const [folder = '', file = '', ...command] = words
+  const [folder = '', file = '', ...command] = args
   const at = command.findIndex(word => /(^|\/)(dtr|ucp):\d/.test(word))
   const image = command[at] ?? ''
   const flag = (name: string): string => command[command.indexOf(name, at) + 1] ?? ''

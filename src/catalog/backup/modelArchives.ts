@@ -9,7 +9,6 @@ import { settingOf, twinUcp } from '../ucp/estate.ts'
 import { sha256 } from '../ucp/modelBootstrapper.ts'
 import { pretendTar } from './pretendTar.ts'
 
-/** What the twin's archive of a swarm holds beside what a real one does. */
 export interface SwarmState {
   readonly id: string
   readonly node: string
@@ -17,10 +16,9 @@ export interface SwarmState {
   readonly swarm: TwinSwarm
 }
 
-/** What the twin's archive of a registry holds. */
 export type DtrState = Pick<TwinDtr, 'version' | 'externalHost' | 'repositories' | 'tags' | 'storage' | 'ca'>
 
-/** Names as in the product's archive; the state in one of them. */
+/** Builds a swarm archive with the real file names. The raft snapshot file holds the simulated state. */
 export function archiveOfSwarm(estate: Estate, host: string): string | undefined {
   const found = swarmOf(estate, host)
   const node = nodeOf(estate, host)
@@ -62,7 +60,7 @@ export function archiveOfUcp(estate: Estate): string {
     './ucp-backup/1/etcd.backup.db': ascii(ucp ?? {}),
     './ucp-backup/1/auth-store.tar.gz': 'auth\n',
     ...Object.fromEntries([...names, ...own].map(name => [`./${name}`, 'pem\n'])),
-    // What manuals of 3.1 and before look for.
+    // The manuals of UCP 3.1 and earlier verify a backup by these files.
     ...(/^3\.[01]\./.test(ucp?.version ?? '') && {
       './ucp-node-certs/key.pem': 'pem\n',
       ...Object.fromEntries(Array.from({ length: 90 }, (_, i) => [`./ucp-kv/${String(i)}`, ''])),
@@ -98,7 +96,7 @@ export function archiveOfDtr(
   })
 }
 
-/** The twin's archives are texts of one byte a letter, and hold no times: two runs that are equal make the same. */
+/** Serializes to ASCII-only JSON without timestamps, so that equal runs produce equal archives. */
 function ascii(value: unknown): string {
   return JSON.stringify(value, (key, member: unknown) => (/Ms$/.test(key) ? undefined : member)).replaceAll(
     /[^ -~]/g,

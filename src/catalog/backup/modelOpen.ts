@@ -6,41 +6,41 @@ import { storeAt } from '../registry/state.ts'
 import { keepStore, storeOf } from '../storage/state.ts'
 import { pretendTar, pretendUntar } from './pretendTar.ts'
 
-/** Files of the twin's storage that stand for images: what clients pushed, without the members' test images and markers. */
+/** Returns the simulated storage files that represent pushed images, without test images and markers. */
 function imagesIn(files: { readonly [name: string]: string }): { readonly [name: string]: string } {
   return Object.fromEntries(Object.entries(files).filter(([, content]) => content.startsWith('sha256:')))
 }
 
-/** How the twin answers what is asked and done for the images of the open registry. Undefined: it is something else. */
+/** Simulates the backup and restore scripts of the open registry. Returns undefined for other scripts. */
 export function modelOpen(
-  named: string,
-  words: readonly string[],
+  scriptName: string,
+  args: readonly string[],
   host: string,
   estate: Estate,
 ): Exit | Pending | undefined {
   const files = estate.hosts[host]?.files ?? {}
-  const [folder = '', at = ''] = words
+  const [folder = '', at = ''] = args
   const put = (path: string, content: string): Exit => {
     files[path] = { content, mode: '0600' }
     return exit(0)
   }
-  if (named === 'runbook-backup-open-papers') {
+  if (scriptName === 'runbook-backup-open-papers') {
     const playbook = files[`${folder}/papers/playbook.yml`]?.content ?? ''
     Reflect.deleteProperty(files, `${folder}/papers/playbook.yml`)
-    const own = [paths.certificate, paths.key, paths.users].flatMap(path =>
+    const configFiles = [paths.certificate, paths.key, paths.users].flatMap(path =>
       files[path] ? [[path.slice(path.lastIndexOf('/') + 1), files[path].content] as const] : [],
     )
-    // Only ASCII: the twin's archives are texts.
-    const all = Object.entries({ 'playbook.yml': playbook, ...Object.fromEntries(own) })
+    // Simulated archives are strings, so they may contain only ASCII.
+    const all = Object.entries({ 'playbook.yml': playbook, ...Object.fromEntries(configFiles) })
     return put(
       `${folder}/papers.tar`,
       pretendTar(Object.fromEntries(all.map(([name, text]) => [name, text.replaceAll(/[^\n -~]/g, '?')]))),
     )
   }
-  if (named === 'runbook-backup-open-images') {
+  if (scriptName === 'runbook-backup-open-images') {
     const images = imagesIn(storeOf(estate, storeAt(estate, host, at)).files)
     return {
-      tookMs: 1000 * (30 + Number(words[2])),
+      tookMs: 1000 * (30 + Number(args[2])),
       finish: now => {
         const path = `${folder}/images.tar`
         const there = now.hosts[host]?.files ?? {}
@@ -49,12 +49,12 @@ export function modelOpen(
       },
     }
   }
-  if (named === 'runbook-backup-stored') {
+  if (scriptName === 'runbook-backup-stored') {
     const { files: stored } = storeOf(estate, storeAt(estate, host, folder))
     const isRestored = stored[`.runbook-restore-${at}`] !== undefined
     return exit(0, isRestored ? 'restored\n' : Object.keys(imagesIn(stored)).length > 0 ? 'some\n' : 'none\n')
   }
-  if (named === 'runbook-restore-open-images') {
+  if (scriptName === 'runbook-restore-open-images') {
     const state = pretendUntar(files[`${folder}/images.tar`]?.content ?? '')?.['state']
     if (state === undefined) return exit(2, '', 'tar: This does not look like a tar archive\n')
     const name = storeAt(estate, host, at)
@@ -62,8 +62,8 @@ export function modelOpen(
     const mark = `.runbook-${folder.slice(folder.lastIndexOf('/') + 1)}`
     if (store.files[mark] === undefined && Object.keys(imagesIn(store.files)).length > 0)
       return exit(3, '', `runbook: there are images in ${at}, and a restore would mix two registries\n`)
-    const back = JSON.parse(state) as { readonly [name: string]: string }
-    keepStore(estate, name, { ...store, files: { ...store.files, ...back, [mark]: '' } })
+    const restored = JSON.parse(state) as { readonly [name: string]: string }
+    keepStore(estate, name, { ...store, files: { ...store.files, ...restored, [mark]: '' } })
     Reflect.deleteProperty(files, `${folder}/images.tar`)
     return exit(0)
   }

@@ -9,14 +9,14 @@ import { conflictText, logLine } from '../ucp/logText.ts'
 import type { SwarmState } from './modelArchives.ts'
 import { pretendUntar } from './pretendTar.ts'
 
-/** The state of an archive on a host, by the name of the entry that holds it. */
+/** Reads the simulated state from the matching entry of an archive on a host. */
 function stateIn(estate: Estate, host: string, path: string, entry: RegExp): unknown {
   const files = pretendUntar(estate.hosts[host]?.files[path]?.content ?? '')
-  const name = Object.keys(files ?? {}).find(one => entry.test(one))
+  const name = Object.keys(files ?? {}).find(entryName => entry.test(entryName))
   return name === undefined ? undefined : (JSON.parse(files?.[name] ?? 'null') as unknown)
 }
 
-/** `runbook-restore-swarm FOLDER ADDRESS`: the host becomes the only manager of what was archived. */
+/** Simulates `runbook-restore-swarm`: the host becomes the only manager of the archived swarm. */
 export function restoreSwarm(folder: string, address: string, host: string, estate: Estate): Exit | Pending {
   const files = estate.hosts[host]?.files ?? {}
   const mark = `${folder}/.restoring`
@@ -35,9 +35,9 @@ export function restoreSwarm(folder: string, address: string, host: string, esta
     finish(now) {
       const engine = engineState(now, host)
       const swarm = structuredClone(state.swarm)
-      const own = swarm.nodes[state.node]
-      if (!own) return exit(1, '', 'Error response from daemon: the node is not in the raft log\n')
-      // A forced cluster has one manager; the others are nodes that do not answer.
+      const ownNode = swarm.nodes[state.node]
+      if (!ownNode) return exit(1, '', 'Error response from daemon: the node is not in the raft log\n')
+      // After --force-new-cluster, the swarm has one manager; all other nodes become workers.
       for (const [id, node] of Object.entries(swarm.nodes)) {
         if (id !== state.node) node.role = 'worker'
         node.joinedMs = now.clockMs
@@ -47,14 +47,14 @@ export function restoreSwarm(folder: string, address: string, host: string, esta
       swarms[state.id] = swarm
       engine.swarm = state.id
       engine.node = state.node
-      const there = now.hosts[host]?.files ?? {}
-      for (const name of [`${folder}/swarm.tar`, mark]) Reflect.deleteProperty(there, name)
+      const hostFiles = now.hosts[host]?.files ?? {}
+      for (const name of [`${folder}/swarm.tar`, mark]) Reflect.deleteProperty(hostFiles, name)
       return exit(0)
     },
   }
 }
 
-/** `runbook-restore-clear`: what came back with the swarm and is no more. */
+/** Simulates `runbook-restore-clear`: removes dead nodes and UCP's leftovers from the restored swarm. */
 export function clear(host: string, estate: Estate): Exit {
   const found = swarmOf(estate, host)
   if (!found) return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
@@ -72,7 +72,7 @@ export function clear(host: string, estate: Estate): Exit {
   return exit(0)
 }
 
-/** `runbook-restore-ucp FILE docker … IMAGE restore`. */
+/** Simulates `runbook-restore-ucp FILE docker … IMAGE restore`. */
 export function restoreUcp(
   file: string,
   command: readonly string[],

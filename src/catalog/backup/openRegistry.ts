@@ -11,28 +11,29 @@ import type { BackupSet } from './set.ts'
 
 const find = finder([...pages, ...restorePages])
 
-/** What a set takes of the open registry, and through which member. */
+/** The open registry's share of a backup, and the member from which it is read. */
 export interface OpenPart {
   readonly spec: RegistrySpec
   readonly host: HostName
   readonly images: NonNullable<BackupSpec['images']>
-  /** What the set says of it. */
+  /** The registry's description in `set.json`. */
   readonly told: NonNullable<BackupSet['registry']>
 }
 
-/** All that the registry knows is in its storage: a folder is copied unless somebody says otherwise. */
+/** Returns how images are backed up. Storage in a folder is copied by default. */
 function imagesOf({ storage, backup }: Topology): BackupSpec['images'] {
   return backup?.images ?? (folderOf(storage) === undefined ? undefined : { kind: 'copy' })
 }
 
-/** Undefined: there is none, it is a mirror, or it stands beside a swarm and nobody said that its images belong in the set. */
+/** Returns undefined without a registry, for a mirror, or beside a swarm if `backup.images` is not set. */
 export function openPartOf(topology: Topology, facts: Facts): OpenPart | undefined {
   const { registry: spec, storage, backup } = topology
   const images = imagesOf(topology)
   if (!spec || spec.mirrorOf || !images) return undefined
   if (swarmIn(topology) && backup?.images === undefined) return undefined
-  const seen = (host: HostName) => answerTo(askMember(spec, host), facts)
-  const host = spec.hosts.find(one => seen(one)?.serves && !seen(one)?.readOnly) ?? spec.hosts[0] ?? ''
+  const stateOf = (host: HostName) => answerTo(askMember(spec, host), facts)
+  const host =
+    spec.hosts.find(member => stateOf(member)?.serves && !stateOf(member)?.readOnly) ?? spec.hosts[0] ?? ''
   return {
     spec,
     host,
@@ -41,17 +42,17 @@ export function openPartOf(topology: Topology, facts: Facts): OpenPart | undefin
       host,
       externalUrl: spec.externalUrl,
       storage: storage.kind === 'nfs' ? storage.url : storage.kind === 'path' ? storage.path : storage.kind,
-      version: seen(host)?.version ?? '',
+      version: stateOf(host)?.version ?? '',
     },
   }
 }
 
-/** Members that answer: each of them remembers which sets there are. */
+/** Returns the reachable members, each of which records the backup sets. */
 export function rememberingMembers({ spec }: OpenPart, facts: Facts): readonly HostName[] {
   return spec.hosts.filter(host => facts.size === 0 || answerTo(askMember(spec, host), facts) !== undefined)
 }
 
-/** What speaks against a set. What becomes of images that are on no host's disk somebody has to say. */
+/** Checks that the registry exists, and that the playbook says how to back up images in object storage. */
 export function openFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry, storage, backup } = topology
   if (!registry || registry.mirrorOf) return []
@@ -61,14 +62,21 @@ export function openFindings(topology: Topology, facts: Facts): readonly Finding
         'RB0537',
         ['backup'],
         `there is no registry on ${registry.hosts.join(', ')}`,
-        '`runbook apply` installs it, `runbook restore` brings back one that was lost',
+        'run `runbook apply` to install the registry, or `runbook restore` to recover a lost registry',
       ),
     ]
   if (folderOf(storage) !== undefined) return []
   const kind = backup?.images?.kind
   const help = "write 'snapshot' or 'elsewhere' under 'backup.images'"
   if (kind === 'copy')
-    return [find('RB0521', ['backup', 'images', 'copy'], `images in ${storage.kind} are on no disk`, help)]
+    return [
+      find(
+        'RB0521',
+        ['backup', 'images', 'copy'],
+        `images in ${storage.kind} cannot be copied, since they are not on a host's disk`,
+        help,
+      ),
+    ]
   return kind === undefined && !swarmIn(topology)
     ? [find('RB0520', ['backup'], `nothing says what becomes of the images in ${storage.kind}`, help)]
     : []

@@ -1,15 +1,13 @@
 import { SPARE_MB } from './scripts.ts'
 
-/** Shell texts of backup and restore of the open registry. Its images are files of a folder, which all members share. */
-
-/** Where a registry keeps its images below its folder. */
+/** Path of the images relative to the registry's storage folder. */
 const ROOT = 'docker/registry/v2'
-/** A host that has a network file system mounted may take an old listing for a new one for so long. */
+/** Time for which an NFS client may serve a cached directory listing. */
 export const SETTLE_SECONDS = 60
 
 /**
- * Says what images folder $at has: `none`, `begun` or `restored` by $mark, which a restore leaves there, or `some`. Test images of runbook's own
- * do not count. A mark alone is no image: somebody may have deleted the folder beside it. Ends with 1 where it cannot be told.
+ * Defines `held`, which prints the state of folder $at: `none`, `some`, or `begun` or `restored` according to the
+ * restore marker $mark. Test images do not count. Fails if the folder cannot be read.
  */
 const HELD = `any() {
   said=$(LC_ALL=C ls "$at" 2>&1 >/dev/null) || case $said in *'No such file'*) return 0 ;; *) echo "$said" >&2; return 1 ;; esac
@@ -24,7 +22,7 @@ held() {
   else echo none; fi
 }`
 
-/** Words: FOLDER. The playbook (already there), and what the registry was set up with: certificate, key, and users with their hashes. */
+/** Archives the playbook and the registry's certificate, key and users. Arguments: FOLDER. */
 export const OPEN_PAPERS = `set -u; umask 077
 cd "$1/papers" || exit
 for one in cert.pem key.pem users; do [ ! -e "/etc/docker/registry/$one" ] || cp "/etc/docker/registry/$one" . || exit; done
@@ -32,8 +30,8 @@ tar -cf ../.papers.tar.tmp * || exit
 cd .. && mv -f .papers.tar.tmp papers.tar && rm -rf papers`
 
 /**
- * Words: the folder of the blobs; standard input: TAG MANIFEST. Prints the tags of which the registry itself lacks a part, as collectors of 2.x leave them: they
- * must not keep all others from being saved.
+ * Prints the tags whose blobs are missing, as left by 2.x garbage collection; they must not fail the backup. Argument:
+ * the blob folder. Stdin: lines of TAG MANIFEST.
  */
 const INCOMPLETE = `
 my ($blobs) = @ARGV;
@@ -54,10 +52,10 @@ while (<STDIN>) { my ($tag, $name) = split; print "$tag\\n" if lacks($name) }
 `
 
 /**
- * Words: FOLDER AT SECONDS. Archives the images below AT while clients push. A push writes layers first, then the manifest, then the tag; so tags are read
- * first, then the links to manifests and layers, then these: whatever a tag names was there before. SECONDS are waited behind the tags, until
- * no listing is older than they are. A tag that is being written is read again; one whose image was deleted meanwhile is left out. tar ends
- * with 1 where something changed as it was read.
+ * Archives the images below AT while clients push. Arguments: FOLDER AT SECONDS. A push writes layers, manifest and
+ * tag; reading in reverse order keeps every tag complete. After the tags, the script waits SECONDS for cached listings
+ * to expire. Half-written tags are read again, and tags of deleted images are skipped. tar exits with 1 if a file
+ * changed while it was read.
  */
 export const OPEN_IMAGES = `set -u; umask 077
 folder=$1 at=$2 seconds=$3
@@ -100,15 +98,15 @@ tar -C "$tags" -rf "$tmp" ${ROOT}/repositories "$broken" || exit
 pack -rf "$tmp" ${ROOT}/blobs
 mv -f "$tmp" "$folder/images.tar"`
 
-/** Read-only. Words: AT SET. Prints the answer of `held`; without a SET, `begun` if the restore of any set broke off. */
+/** Prints the state of the storage (see `held`). Without SET, any interrupted restore counts. Arguments: AT SET. */
 export const STORED = `at=$1 mark=$1/.runbook-restore-$2
 [ -n "$2" ] || for begun in "$mark"*.begun; do [ ! -e "$begun" ] || { echo begun; exit; }; done
 ${HELD}
 held`
 
 /**
- * Words: FOLDER AT UID. Puts the images of an archive where there are none, as the registry's own user: a network file system may refuse root.
- * The mark goes with the storage, so that one that is lost again gets them again. It says so where the archive has no image.
+ * Unpacks images into empty storage as the registry's user, since NFS may refuse root. Arguments: FOLDER AT UID. The
+ * marker is kept in the storage, so that storage that is lost again is restored again.
  */
 export const RESTORE_OPEN_IMAGES = `set -u
 folder=$1 at=$2 uid=$3

@@ -1,6 +1,5 @@
 import type { RulePage } from '../../plan/finding.ts'
 
-/** Pages of what a playbook alone says wrong of backups. */
 export const pages: readonly RulePage[] = [
   {
     code: 'RB0520',
@@ -41,7 +40,7 @@ export const pages: readonly RulePage[] = [
     severity: 'warning',
     acceptable: true,
     why: "A manager's engine is stopped while its swarm state is archived. With fewer than three managers there is no majority meanwhile: services go on, but nothing can be changed.",
-    fix: 'Choose a quiet hour, or have three managers.',
+    fix: 'Run backups when the cluster is idle, or use at least three managers.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],
   },
   {
@@ -53,14 +52,14 @@ export const pages: readonly RulePage[] = [
   },
 ]
 
-/** Pages of what only hosts and a set together can tell. */
+/** Help pages for conflicts between a backup set and the hosts. */
 export const restorePages: readonly RulePage[] = [
   {
     code: 'RB0531',
     title: 'The backup set has other versions or another cluster than the playbook',
     severity: 'error',
     why: 'A backup can only be restored into its own versions: UCP and DTR refuse or misread others, and the swarm needs the same engine.',
-    fix: 'Write the versions of the set, restore, then upgrade. The playbook of that time is in the set (papers.tar).',
+    fix: 'Set the playbook to the versions in the backup, restore, then upgrade. The original playbook is in the backup set, in papers.tar.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/admin/restore/restore-swarm.md',
       'https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md',
@@ -72,7 +71,7 @@ export const restorePages: readonly RulePage[] = [
     title: 'The backup set belongs to another host, address or replica id',
     severity: 'error',
     why: 'Raft logs contain the address of their manager and work for no other. The volumes of a replica are named after its id.',
-    fix: 'Give the host the name and address it had then, and the replica its id.',
+    fix: 'In the playbook, use the host name, address and replica id from the time of the backup.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],
   },
   {
@@ -102,14 +101,14 @@ export const restorePages: readonly RulePage[] = [
     code: 'RB0536',
     title: 'The storage of the open registry has images already',
     severity: 'error',
-    why: 'The images of a set are put into an empty storage. Among others they would bring back tags that were deleted or moved since.',
+    why: 'Images are only restored into empty storage. Mixed with existing images, they would bring back tags that were deleted or moved since.',
     fix: 'If these are all its images, only members are lost, and `runbook apply FILE` brings them back. If clients pushed them into an empty registry after a loss, keep both: (1) `systemctl stop docker-registry` on every member; (2) in the storage folder of one member, as the user who owns it, `mv docker docker.new`; (3) `runbook restore FILE --set NAME`, with a set from before the loss; (4) in that folder, `cp -a docker.new/. docker/ && rm -r docker.new`. A tag that is in both then names the image that was pushed after the loss.',
   },
   {
     code: 'RB0537',
     title: 'There is nothing to back up',
     severity: 'error',
-    why: 'Every manager of the playbook says that it belongs to no swarm, or no host of the open registry has one. A set would have nothing in it.',
+    why: 'No manager in the playbook belongs to a swarm, or the open registry is not installed on any of its hosts. The backup would be empty.',
     fix: 'If the cluster was never made, `runbook apply FILE` makes it. If it was lost, `runbook restore FILE` brings it back.',
   },
 ]

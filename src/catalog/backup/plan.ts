@@ -11,27 +11,27 @@ import type { BackupSet, PartName } from './set.ts'
 import { versionOn } from '../ucp/facts.ts'
 import { askNodes } from '../docker/swarmFacts.ts'
 
-/** What a backup of a cluster is made from: who is asked for what, and what the set will say of itself. */
+/** Everything needed to build the backup steps: the hosts to read from and the description of the set. */
 export interface Making {
   readonly topology: Topology
   readonly facts: Facts
   readonly spec: BackupSpec
-  /** Absent: a swarm without it. */
+  /** Absent for a swarm without UCP. */
   readonly ucp?: UcpSpec
-  /** All of them remember the set. */
+  /** The hosts that record the set. */
   readonly managers: readonly HostName[]
   readonly registry?: Wanted & { readonly replica: ReplicaSpec; readonly version: string }
   readonly open?: OpenPart
-  /** The manager that is asked for the papers and UCP's archive; a member of the open registry where there is no swarm. */
+  /** The manager that provides the configuration and UCP's archive; without a swarm, a registry member. */
   readonly manager: HostName
-  /** The manager whose engine stops. Absent: there is no swarm. */
+  /** The manager whose Docker engine is stopped for the swarm backup; absent without a swarm. */
   readonly swarmHost?: HostName
   readonly set: BackupSet
-  /** Folder of the set on every host. */
+  /** The set's staging folder on every host. */
   readonly folder: string
 }
 
-/** Undefined: the playbook makes neither a swarm nor an open registry, or says nothing on backups. */
+/** Returns undefined if the playbook has no `backup` section, or neither a swarm nor an open registry. */
 export function makingOf(topology: Topology, facts: Facts, name: string): Making | undefined {
   const { ucp, backup: spec } = topology
   const nodes = swarmIn(topology)
@@ -108,26 +108,26 @@ export function makingOf(topology: Topology, facts: Facts, name: string): Making
   }
 }
 
-/** The last manager that is not the leader: the manual takes none that leads. The only one, where there is no other. */
+/** Picks a manager that is not the leader, as the Docker manual advises, unless only one manager exists. */
 function followerOf({ managers }: ClusterSpec, manager: HostName, facts: Facts): HostName {
   const nodes = answerTo(askNodes(manager), facts) ?? []
-  const leads = (host: HostName): boolean => nodes.some(one => one.hostname === host && one.leader)
-  return managers.findLast(host => host !== manager && !leads(host)) ?? managers.at(-1) ?? manager
+  const isLeader = (host: HostName): boolean => nodes.some(node => node.hostname === host && node.leader)
+  return managers.findLast(host => host !== manager && !isLeader(host)) ?? managers.at(-1) ?? manager
 }
 
-/** Always through the same replica, but for one that is not well; and in its own version, since an upgrade that broke off leaves two. */
+/** Picks the configured or first healthy replica, and its version, which may differ after an interrupted upgrade. */
 function registryOf(topology: Topology, facts: Facts): Making['registry'] {
   const wanted = wantedOf(topology)
   if (!wanted) return undefined
   const { replicaHost } = topology.backup ?? {}
   const { replicas } = wanted.dtr
   const { members, version } = membersOf(wanted, facts)
-  const state = ({ id }: ReplicaSpec) => members.find(one => one.id === id)
+  const state = ({ id }: ReplicaSpec) => members.find(member => member.id === id)
   const replica =
-    replicas.find(one => one.host === replicaHost) ??
-    replicas.find(one => state(one)?.state === 'healthy') ??
+    replicas.find(spec => spec.host === replicaHost) ??
+    replicas.find(spec => state(spec)?.state === 'healthy') ??
     replicas[0]
   if (!replica) return undefined
-  const own = state(replica)?.version ?? ''
-  return { ...wanted, replica, version: own === '' ? (version ?? '') : own }
+  const replicaVersion = state(replica)?.version ?? ''
+  return { ...wanted, replica, version: replicaVersion === '' ? (version ?? '') : replicaVersion }
 }

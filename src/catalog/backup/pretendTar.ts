@@ -1,4 +1,4 @@
-/** A tar of small texts, as the twin's archives are: ASCII only, so that it is the same as text and as bytes. */
+/** Builds a tar archive as a string. The contents must be ASCII, so that characters equal bytes. */
 export function pretendTar(files: { readonly [name: string]: string }): string {
   const blocks = Object.entries(files).map(([name, text]) => {
     const padded = text.padEnd(Math.ceil(text.length / 512) * 512, '\0')
@@ -7,18 +7,18 @@ export function pretendTar(files: { readonly [name: string]: string }): string {
   return `${blocks.join('')}${'\0'.repeat(1024)}`
 }
 
-/** The texts in such a tar; undefined when it is none. */
+/** Extracts the files from a tar string. Returns undefined if the string is not a tar archive. */
 export function pretendUntar(tar: string): { readonly [name: string]: string } | undefined {
   const files: { [name: string]: string } = {}
-  for (let at = 0; ;) {
-    const head = tar.slice(at, at + 512)
+  for (let offset = 0; ;) {
+    const head = tar.slice(offset, offset + 512)
     if (head.length < 512) return undefined
     const name = head.slice(0, 100).replace(/\0.*$/s, '')
     if (name === '') return files
     const size = Number.parseInt(head.slice(124, 135), 8)
     if (Number.isNaN(size) || head.slice(257, 262) !== 'ustar') return undefined
-    files[name] = tar.slice(at + 512, at + 512 + size)
-    at += 512 + Math.ceil(size / 512) * 512
+    files[name] = tar.slice(offset + 512, offset + 512 + size)
+    offset += 512 + Math.ceil(size / 512) * 512
   }
 }
 
@@ -42,6 +42,6 @@ function header(name: string, size: number): string {
     '\0'.repeat(12),
   ]
   const text = fields.join('')
-  const sum = Buffer.from(text, 'latin1').reduce((all, byte) => all + byte, 0)
-  return `${text.slice(0, 148)}${sum.toString(8).padStart(6, '0')}\0 ${text.slice(156)}`
+  const checksum = Buffer.from(text, 'latin1').reduce((all, byte) => all + byte, 0)
+  return `${text.slice(0, 148)}${checksum.toString(8).padStart(6, '0')}\0 ${text.slice(156)}`
 }

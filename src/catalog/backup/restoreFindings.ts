@@ -13,7 +13,6 @@ import type { BackupSet } from './set.ts'
 
 const find = finder(restorePages)
 
-/** What a restore has to know before it begins. */
 function asks(topology: Topology): readonly FactRef[] {
   const spec = swarmIn(topology)
   if (!spec) return []
@@ -25,21 +24,23 @@ function asks(topology: Topology): readonly FactRef[] {
   ])
 }
 
-/**
- * The same versions, the same address where the swarm wants it, nothing alive in the way. What is already as the set would make it (a
- * restore that was interrupted) is none of that.
- */
+/** Checks that versions and addresses match the set, and that no other running cluster is in the way. */
 function findings(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
   const { ucp, dtr, storage, hosts } = topology
   const found: Finding[] = []
-  const differs = (what: string, is: string, was: string, path: readonly string[]): void => {
-    if (was === '' || is === was) return
+  const checkVersion = (
+    product: string,
+    declared: string,
+    archived: string,
+    path: readonly string[],
+  ): void => {
+    if (archived === '' || declared === archived) return
     found.push(
       find(
         'RB0531',
         path,
-        `set ${set.set} is of ${what} ${was}, the playbook says ${is}`,
-        `write ${was}: an archive is bound to its version; upgrade afterwards`,
+        `set ${set.set} is of ${product} ${archived}, the playbook says ${declared}`,
+        `write ${archived}: an archive is bound to its version; upgrade afterwards`,
       ),
     )
   }
@@ -51,33 +52,33 @@ function findings(topology: Topology, set: BackupSet, facts: Facts): readonly Fi
         'RB0531',
         [],
         `set ${set.set} is of a swarm ${hadUcp ? 'with' : 'without'} UCP, and the playbook declares ${!spec ? 'none' : `one ${ucp ? 'with' : 'without'} it`}`,
-        'restore with the playbook that is in the set',
+        'restore with the playbook stored in the backup set (papers.tar)',
       ),
     ]
   const path = [sectionOf(topology), 'managers']
-  if (ucp) differs('UCP', ucp.version, set.versions.ucp, ['ucp', 'version'])
-  if (dtr) differs('DTR', dtr.version, set.versions.dtr, ['dtr', 'version'])
+  if (ucp) checkVersion('UCP', ucp.version, set.versions.ucp, ['ucp', 'version'])
+  if (dtr) checkVersion('DTR', dtr.version, set.versions.dtr, ['dtr', 'version'])
   if (set.cluster !== topology.name)
     found.push(
       find(
         'RB0531',
         ['name'],
         `set ${set.set} is of ${set.cluster}, the playbook of ${topology.name}`,
-        'name the playbook of that cluster',
+        'use the playbook of the cluster that was backed up',
       ),
     )
   const { host, address } = set.swarm
-  const now = hosts[host]?.address
-  if (!spec.managers.includes(host) || now !== address)
+  const currentAddress = hosts[host]?.address
+  if (!spec.managers.includes(host) || currentAddress !== address)
     found.push(
       find(
         'RB0532',
         path,
-        `the swarm was archived on ${host} at ${address}, and ${now === undefined ? 'the playbook has no such host' : `${host} is ${spec.managers.includes(host) ? `at ${now}` : 'no manager'}`}`,
-        'give a manager that name and address: raft logs hold it, and are good for no other',
+        `the swarm was archived on ${host} at ${address}, and ${currentAddress === undefined ? 'the playbook has no such host' : `${host} is ${spec.managers.includes(host) ? `at ${currentAddress}` : 'no manager'}`}`,
+        'give a manager that name and address: the raft log of the swarm only works with the original address',
       ),
     )
-  if (dtr && set.dtr && !dtr.replicas.some(one => one.id === set.dtr?.replicaId))
+  if (dtr && set.dtr && !dtr.replicas.some(replica => replica.id === set.dtr?.replicaId))
     found.push(
       find(
         'RB0532',
@@ -103,15 +104,15 @@ function alive(topology: Topology, set: BackupSet, facts: Facts): readonly Findi
   if (!spec) return []
   const hosts = [...new Set([...spec.managers, ...spec.workers])]
   const isOfSet = (host: HostName): boolean => swarmSays(facts, host, 'clusterId') === set.swarm.clusterId
-  const living = spec.managers.filter(isOfSet)
-  // The swarm comes back on one manager: while others still are that swarm, there would be two of it.
-  if (living.length > 0 && !living.includes(set.swarm.host))
+  const survivors = spec.managers.filter(isOfSet)
+  // Restoring on one manager while other managers still run that swarm would create a second swarm.
+  if (survivors.length > 0 && !survivors.includes(set.swarm.host))
     return [
       {
         ...find(
           'RB0534',
           [sectionOf(topology), 'managers'],
-          `the swarm of set ${set.set} lives on ${living.join(', ')}, and a restore on ${set.swarm.host} would be the second one`,
+          `the swarm of set ${set.set} lives on ${survivors.join(', ')}, and a restore on ${set.swarm.host} would be the second one`,
           `\`runbook apply\` takes ${set.swarm.host} back into it; \`runbook recover\` says what is lost`,
         ),
         host: set.swarm.host,
@@ -120,25 +121,25 @@ function alive(topology: Topology, set: BackupSet, facts: Facts): readonly Findi
   return hosts.flatMap((host): readonly Finding[] => {
     const state = swarmSays(facts, host, 'state') ?? 'inactive'
     const version = answerTo(askEngine(topology, host), facts)?.version
-    const says: Finding[] = []
+    const problems: Finding[] = []
     if (
       host === set.swarm.host &&
       version !== undefined &&
       set.versions.engine !== '' &&
       version !== set.versions.engine
     )
-      says.push({
+      problems.push({
         ...find(
           'RB0531',
           ['docker', 'version'],
           `${host} runs engine ${version}, the swarm was archived by ${set.versions.engine}`,
-          'install that version first: a restore wants the same engine',
+          'install that Docker version first: a restore needs the same engine version',
         ),
         host,
       })
     const isOurs = isOfSet(host)
     if (state !== 'inactive' && spec.managers.includes(host) && !isOurs)
-      says.push({
+      problems.push({
         ...find(
           'RB0534',
           ['hosts', host],
@@ -149,16 +150,16 @@ function alive(topology: Topology, set: BackupSet, facts: Facts): readonly Findi
         host,
       })
     if (!isOurs && spec.managers.includes(host) && versionOn(host, facts) !== undefined)
-      says.push({
+      problems.push({
         ...find(
           'RB0534',
           ['hosts', host],
           `UCP is on ${host} already`,
-          'uninstall it first: no part of UCP may run on any node',
+          'uninstall UCP first: no part of UCP may run on any node',
         ),
         host,
       })
-    return says
+    return problems
   })
 }
 

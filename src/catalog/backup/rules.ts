@@ -9,15 +9,14 @@ export { pages } from './pages.ts'
 
 const find = finder(pages)
 
-/** What the section on backups says that cannot be, or should not. */
 export function rules(topology: Topology): readonly Finding[] {
   const { backup, ucp, dtr, storage } = topology
   if (!backup) return []
   const managers = swarmIn(topology)?.managers
-  const found: Finding[] = []
+  const findings: Finding[] = []
   const { images, passphrase, swarmHost, replicaHost } = backup
   if (dtr && images === undefined)
-    found.push(
+    findings.push(
       find(
         'RB0520',
         ['backup'],
@@ -26,25 +25,25 @@ export function rules(topology: Topology): readonly Finding[] {
       ),
     )
   if (dtr && images?.kind === 'copy' && !['local', 'nfs', 'path'].includes(storage.kind))
-    found.push(
+    findings.push(
       find(
         'RB0521',
         ['backup', 'images', 'copy'],
-        `images in ${storage.kind} are on no disk of a host`,
+        `images in ${storage.kind} cannot be copied, since they are not on a host's disk`,
         "write 'snapshot' or 'elsewhere'",
       ),
     )
   if (passphrase !== undefined && ucp && !atLeast(ucp.version, '3.2.0'))
-    found.push(
+    findings.push(
       find(
         'RB0522',
         ['backup', 'passphrase'],
         `UCP ${ucp.version} takes a passphrase on its command line only`,
-        "delete it and write 'encrypt'",
+        'delete backup.passphrase and use backup.encrypt',
       ),
     )
   if (backup.store.age === undefined)
-    found.push(
+    findings.push(
       find(
         'RB0523',
         ['backup'],
@@ -53,7 +52,7 @@ export function rules(topology: Topology): readonly Finding[] {
       ),
     )
   if (managers && managers.length < 3)
-    found.push(
+    findings.push(
       find(
         'RB0524',
         ['backup'],
@@ -62,7 +61,7 @@ export function rules(topology: Topology): readonly Finding[] {
       ),
     )
   if (swarmHost !== undefined && managers?.includes(swarmHost) !== true)
-    found.push(
+    findings.push(
       find(
         'RB0525',
         ['backup', 'swarmHost'],
@@ -70,9 +69,9 @@ export function rules(topology: Topology): readonly Finding[] {
         `name one of ${sectionOf(topology)}.managers`,
       ),
     )
-  if (replicaHost !== undefined && dtr?.replicas.some(one => one.host === replicaHost) !== true)
-    found.push(
+  if (replicaHost !== undefined && dtr?.replicas.some(replica => replica.host === replicaHost) !== true)
+    findings.push(
       find('RB0525', ['backup', 'replica'], `'${replicaHost}' has no replica`, 'name a host of dtr.replicas'),
     )
-  return found
+  return findings
 }

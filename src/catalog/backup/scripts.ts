@@ -1,11 +1,11 @@
 import { LOGIN } from '../ucp/scripts.ts'
 
 /**
- * Shell texts of backup and restore (POSIX sh, tar, curl, docker, coreutils), each run as `sh -c SCRIPT NAME WORDS…`. Archives are made
- * beside their place, readable by root alone, and renamed when they are whole. Secrets arrive on standard input.
+ * Shell scripts for backup and restore, run as `sh -c SCRIPT NAME ARGS…`. Secrets arrive on stdin. Archives are written
+ * to a temporary file that only root can read, and renamed when complete.
  */
 
-/** Stops the engine, its socket too, since whoever asks there would start it again. `back` starts what ran. */
+/** Stops Docker and its socket unit, which would restart it on demand. Defines `back`, which starts both again. */
 const STILL = `sockets=
 systemctl is-active --quiet docker.socket && sockets=docker.socket
 back() { systemctl start $sockets docker; }
@@ -13,7 +13,7 @@ trap 'back' EXIT
 trap 'exit 143' TERM INT HUP
 systemctl stop $sockets docker || exit`
 
-/** Words: FOLDER. The swarm's state with the engine stopped, which comes back whatever happens. */
+/** Archives the swarm state with Docker stopped, and restarts Docker even on failure. Arguments: FOLDER. */
 export const SWARM = `set -u; umask 077
 mkdir -p "$1" || exit
 root=$(docker info --format '{{.DockerRootDir}}') || exit
@@ -24,14 +24,14 @@ mv -f "$1/.swarm.tar.tmp" "$1/swarm.tar" || exit
 trap - EXIT
 back`
 
-/** What was begun and is no archive goes, however it ends: it may have filled the disk that the engine lives on. Wants its path in `tmp`. */
+/** Deletes the partial archive `$tmp` on exit, since it may have filled Docker's disk. */
 const CLEANED = `trap 'rm -f "$tmp"' EXIT
 trap 'exit 143' TERM INT HUP`
 
-/** An archive of the images leaves so much free on the disk of the host, which others live on too. */
+/** Disk space that must remain free on the host after an image archive is written. */
 export const SPARE_MB = 1024
 
-/** Words: FOLDER FILE, then a command that prints the archive. */
+/** Saves a command's stdout as an archive. Arguments: FOLDER FILE COMMAND…. */
 export const PRINTED = `set -u; umask 077
 folder=$1 file=$2 tmp=$1/.$2.tmp
 shift 2
@@ -41,18 +41,15 @@ ${CLEANED}
 [ -s "$tmp" ] || { echo 'runbook: nothing was printed' >&2; exit 1; }
 mv -f "$tmp" "$folder/$file"`
 
-/**
- * Words: IMAGE, then a run of its `backup`. Later releases of UCP 3.1 want to be told that no passphrase is meant, earlier ones do not know the flag:
- * each is asked which it is.
- */
+/** Adds --no-passphrase if the image supports it: late UCP 3.1 releases require it. Arguments: IMAGE COMMAND…. */
 export const OPTS_OUT = `image=$1
 shift
 case $(docker run --rm "$image" backup --help 2>&1) in *--no-passphrase*) set -- "$@" --no-passphrase ;; esac
 exec "$@"`
 
 /**
- * Words: PORT FOLDER. Standard input: the login on the first line, the request on the second. UCP writes the file itself, on the manager that
- * was asked, into a folder that must be nobody's.
+ * Backs up UCP through its API. Arguments: PORT FOLDER. Stdin: the login, then the request, one line each. UCP writes
+ * the file itself, into a folder that must be owned by the user `nobody`.
  */
 export const UCP = `set -u; umask 077
 IFS= read -r body
@@ -80,7 +77,7 @@ done
 [ -s "$made/ucp.tar" ] || { echo "runbook: UCP says that its backup is made, and $made/ucp.tar is not there" >&2; exit 1; }
 chown 0:0 "$made/ucp.tar" && chmod 0600 "$made/ucp.tar" && mv -f "$made/ucp.tar" "$2/ucp.tar" && rm -rf "$made"`
 
-/** Sets \`at\` to where the images of replica $id lie: a folder of the host, or one of the names of its volume. */
+/** Sets `at` to the image folder of replica $id: a host path or the mount point of the replica's volume. */
 const WHERE = `case $place in
 /*) at=$place ;;
 *)
@@ -92,9 +89,9 @@ esac
 [ -d "$at" ] || { echo "runbook: no volume of replica $id holds images here" >&2; exit 3; }`
 
 /**
- * Words: FOLDER ID PLACE SHARED. The images as the replica has them mounted. A shared storage (SHARED not empty) is never without any file, since the
- * hosts of the replicas have their markers there: where nothing is, it is not mounted, and an archive of it would hold nothing and be called good.
- * Somebody may push meanwhile: tar ends with 1 where a folder changed as it was read, and blobs never change.
+ * Archives a replica's images. Arguments: FOLDER ID PLACE SHARED. Shared storage always has marker files, so an empty
+ * folder means that it is not mounted. tar exits with 1 if a push changes a folder, which is harmless because blobs are
+ * immutable.
  */
 export const IMAGES = `set -u; umask 077
 folder=$1 id=$2 place=$3
@@ -115,11 +112,11 @@ tmp=$folder/.images.tar.tmp
 tar -C "$at" --exclude='_uploads/*' -cf "$tmp" . || [ $? -eq 1 ] || exit 2
 mv -f "$tmp" "$folder/images.tar"`
 
-/** What comes before and after the part of UCP. */
-const papers = (ofUcp: string): string => `set -u; umask 077
+/** Builds the script that archives the swarm's CA and unlock key, with extra commands for UCP. */
+const papers = (ucpCommands: string): string => `set -u; umask 077
 cd "$1/papers" || exit
 docker swarm ca >swarm-ca.pem || exit
-${ofUcp}if ! docker swarm unlock-key --quiet >unlock-key 2>said; then
+${ucpCommands}if ! docker swarm unlock-key --quiet >unlock-key 2>said; then
   grep -q 'no unlock key is set' said || { cat said >&2; exit 1; }
 fi
 rm -f said
@@ -127,10 +124,7 @@ rm -f said
 tar -cf ../.papers.tar.tmp * || exit
 cd .. && mv -f .papers.tar.tmp papers.tar && rm -rf papers`
 
-/**
- * Words: FOLDER PORT. The playbook (already there), both authorities, the licence, and the unlock key where the swarm has one: it is in no
- * other archive.
- */
+/** Archives the playbook, both CAs, the licence and the swarm's unlock key. Arguments: FOLDER PORT. */
 export const PAPERS = papers(`curl -sSk --fail --max-time 20 "https://127.0.0.1:$2/ca" >ucp-ca.pem || exit
 names=$(docker config ls --format '{{.Name}}') || exit
 name=$(printf '%s\\n' "$names" | grep -E '^com\\.docker\\.license(-[0-9]+)?$' | sort -t - -k 2n | tail -n 1)
@@ -140,19 +134,19 @@ if [ -n "$name" ]; then
 fi
 `)
 
-/** Words: FOLDER. The same of a swarm without UCP. */
+/** Archives the playbook, CA and unlock key of a swarm without UCP. Arguments: FOLDER. */
 export const SWARM_PAPERS = papers('')
 
-/** Words: FOLDER FILE. The archive is kept elsewhere now: it goes, and a mark says so. */
+/** Replaces an uploaded archive with a marker file. Arguments: FOLDER FILE. */
 export const KEPT = `umask 077
 : >"$1/$2.kept" && rm -f "$1/$2"`
 
-/** Read-only. Words: FOLDER FILE. */
+/** Prints whether an archive is uploaded and whether it is staged locally. Arguments: FOLDER FILE. */
 export const PART = `[ ! -e "$1/$2.kept" ] || echo kept=1
 [ ! -e "$1/$2" ] || echo staged=1
 echo end=1`
 
-/** Read-only. Words: FOLDER. This host's clock, then each set it knows of, with the time at which it was begun: one that was gone on with later is no younger. */
+/** Prints the host's time, then each recorded backup set with its start time. Arguments: FOLDER. */
 export const SETS = `echo "now=$(date +%s)"
 for one in "$1"/*.json; do
   [ -f "$one" ] || continue
@@ -160,20 +154,20 @@ for one in "$1"/*.json; do
 done
 echo end=1`
 
-/** Read-only. Words: FOLDER. Every set that was ever begun, also those that never became whole. */
+/** Prints the names of all backup sets ever started, including incomplete sets. Arguments: FOLDER. */
 export const NAMES = `for one in "$1"/*.begun; do
   [ -f "$one" ] || continue
   one=\${one##*/}; echo "\${one%.begun}"
 done
 echo end=1`
 
-/** Read-only. Words: FOLDER SET. */
+/** Prints the record of one backup set. Arguments: FOLDER SET. */
 export const SET = `if [ -f "$1/$2.json" ]; then tr -d '\\n' <"$1/$2.json"; echo; fi
 echo end=1`
 
 /**
- * Words: FOLDER ADDRESS. Puts the swarm's state back and makes this host its only manager. A host that is in a
- * swarm is left alone, unless it is this very restore that was interrupted.
+ * Restores the swarm state and makes this host the only manager. Arguments: FOLDER ADDRESS. Refuses a host that is in a
+ * swarm, unless this restore was interrupted there.
  */
 export const RESTORE_SWARM = `set -u; umask 077
 root=$(docker info --format '{{.DockerRootDir}}') || exit
@@ -196,7 +190,7 @@ while :; do
 done
 rm -f "$1/swarm.tar" "$1/unlock-key" "$1/.said" "$1/.restoring"`
 
-/** Strikes nodes off that do not answer, managers among them demoted first. Words: nodes that are waited for, and never struck off. */
+/** Demotes and removes unreachable nodes. Arguments: the nodes to wait for and never remove. */
 const OLD_NODES = `tries=0
 while [ $tries -lt 15 ] && docker node ls --format '{{.Status}}' | grep -q Unknown; do sleep 3; tries=$((tries + 1)); done
 away() { for name; do docker node ls --format '{{.Hostname}} {{.Status}}' | grep -qxF "$name Ready" || return 0; done; return 1; }
@@ -209,15 +203,11 @@ docker node ls --format '{{.ID}}|{{.Status}}|{{.Hostname}}|{{.ManagerStatus}}' |
   docker node rm --force "$id" >/dev/null || exit
 done || exit`
 
-/** What came back with a swarm without UCP and is no more. Words: as above. */
+/** Removes dead nodes from a restored swarm without UCP. Arguments: the nodes to keep. */
 export const STRIKE_OLD = `set -u
 ${OLD_NODES}`
 
-/**
- * Takes away what came back with the swarm and is no more: services, containers, volumes and configs of UCP, which its restore makes anew,
- * and nodes that do not answer, managers among them demoted first. The licence stays. Words: nodes that outlived the managers and ask for them:
- * they are waited for, and never struck off.
- */
+/** Removes UCP's leftovers (except the licence) and dead nodes from a restored swarm. Arguments: nodes to keep. */
 export const CLEAR = `set -u
 names=$(docker service ls --format '{{.Name}}') || exit
 for name in $(printf '%s\\n' "$names" | grep '^ucp-'); do docker service rm "$name" >/dev/null || exit; done
@@ -235,22 +225,21 @@ done
 names=$(docker config ls --format '{{.Name}}') || exit
 for name in $(printf '%s\\n' "$names" | grep '^com\\.docker\\.ucp\\.'); do docker config rm "$name" >/dev/null || exit; done`
 
-/** Words: FILE, then a command that reads the archive on standard input. The archive goes when it has been read. */
+/** Feeds an archive to a command's stdin and deletes the archive on success. Arguments: FILE COMMAND…. */
 export const FED = `set -u
 file=$1
 shift
 "$@" <"$file" || exit
 rm -f "$file"`
 
-/** Sets `own` to the mark of images that were put back. It lies in a volume of the replica, so that it goes where that goes: a registry that is lost again gets them again. */
+/** Sets `own` to the restore marker's path. The marker is in a replica volume, so it is lost with the replica. */
 const MARK = `own=$(docker volume inspect --format '{{.Mountpoint}}' "dtr-ca-$id" 2>/dev/null)
 [ -d "$own" ] || own=$folder
 own=$own/.runbook-\${folder##*/}`
 
 /**
- * Words: FOLDER ID PLACE. Puts back what is missing. A file that is there in its whole length is left alone: blobs have their digests for names,
- * and tar would take each away before it writes it anew, under the hands of whoever pulls it, or for good where the disk is full. The mark also
- * goes with the storage.
+ * Restores missing image files. Arguments: FOLDER ID PLACE. Files of the right size are skipped: tar deletes a file
+ * before rewriting it, which would break running pulls and lose the blob on a full disk.
  */
 export const RESTORE_IMAGES = `set -u
 folder=$1 id=$2 place=$3
@@ -265,22 +254,22 @@ mark=$at/.runbook-\${folder##*/}
 : >"$mark" && ln -sfn "$mark" "$own" && ln -sfn "$own" "$folder/images.restored.kept" &&
   rm -f "$folder/images.tar" "$folder/.there" "$folder/.kept" "$folder/.whole"`
 
-/** Words: FOLDER MB. Whether an archive of that size can come here without filling the disk that the host lives on. What came of it before is sent anew. */
+/** Deletes any partial image archive and fails if an archive of this size would not fit. Arguments: FOLDER MB. */
 export const ROOM = `mkdir -p "$1" && rm -f "$1/images.tar" || exit
 free=$(df -Pm "$1" | awk 'NR == 2 { print $4 }')
 [ "$free" -gt "$(($2 + ${String(SPARE_MB)}))" ] ||
   { echo "runbook: the archive takes $2 MB, and $free MB are free in $1: name a larger disk as backup.spool" >&2; exit 3; }`
 
-/** Words: FOLDER. Said before the registry's metadata is restored: its images have to be brought back too, also where somebody else goes on with it. */
+/** Records that the images still need restoring, in case the run is resumed elsewhere. Arguments: FOLDER. */
 export const WANTED = `mkdir -p "$1" && : >"$1/images.wanted.kept"`
 
-/** Words: FOLDER ID. A snapshot of the images was brought back for this replica. */
+/** Records that the image snapshot was restored for a replica. Arguments: FOLDER ID. */
 export const BROUGHT_BACK = `set -u
 folder=$1 id=$2
 ${MARK}
 mkdir -p "$folder" && : >"$own" && ln -sfn "$own" "$folder/images.restored.kept" && rm -f "$folder/images.wanted.kept"`
 
-/** Words: FOLDER. Takes the unlock key out of the papers, where there is one. */
+/** Extracts the swarm's unlock key from papers.tar, if present. Arguments: FOLDER. */
 export const UNLOCK_KEY = `umask 077
 tar -tf "$1/papers.tar" | grep -qx 'unlock-key' && { tar -C "$1" -xf "$1/papers.tar" unlock-key || exit; }
 rm -f "$1/papers.tar"`

@@ -1,50 +1,49 @@
 import type { Proof } from '../../plan/step.ts'
 import type { BackupSpec } from '../../playbook/topology.ts'
 
-/** What a set can hold, in the order in which it is made. */
+/** The parts of a backup set, in the order in which they are created. */
 export const partNames = ['papers', 'swarm', 'ucp', 'dtr', 'images'] as const
 export type PartName = (typeof partNames)[number]
 
-/** The document `set.json` of a set: what was to be in it, and what a restore must know. Written before anything else of it. */
+/** The content of `set.json`, which is written first: the planned parts and the details that a restore needs. */
 export interface BackupSet {
   readonly format: 'runbook.backup/1'
-  /** Its folder's name: '20261122T223000Z-1c07'. */
+  /** The name of the set's folder, such as '20261122T223000Z-1c07'. */
   readonly set: string
-  /** The playbook's. */
+  /** The playbook's name. */
   readonly cluster: string
   readonly parts: readonly PartName[]
-  /** Versions that ran; '' where nobody knew. */
+  /** The versions that were running; '' if unknown. */
   readonly versions: { readonly engine: string; readonly ucp: string; readonly dtr: string }
-  /** The manager whose state it is: a restore wants the same address and engine. Empty texts: no swarm is in it. */
+  /** The manager that was backed up; a restore needs the same address. All fields are '' without a swarm. */
   readonly swarm: { readonly host: string; readonly address: string; readonly clusterId: string }
   /** Whether UCP encrypted its own archive. */
   readonly ucp: { readonly encrypted: boolean }
   readonly dtr?: { readonly host: string; readonly replicaId: string; readonly externalUrl: string }
-  /** The open registry: the member that its images were read through, and what tells it from others. */
+  /** The open registry: the member that was read, and the fields that identify the registry. */
   readonly registry?: {
     readonly host: string
     readonly externalUrl: string
     readonly storage: string
     readonly version: string
   }
-  /** Where the images are. Absent: no registry, or nobody said. */
+  /** How the images are backed up; absent without a registry or without `backup.images`. */
   readonly images?: NonNullable<BackupSpec['images']>
 }
 
-/** What tells a cluster from others of its name that keep their sets in the same store; '': nothing. */
+/** Returns an id that distinguishes clusters of the same name in one store; '' if the set has none. */
 export function identityOf({ swarm, registry }: BackupSet): string {
   if (swarm.clusterId !== '') return swarm.clusterId
   return registry ? `${registry.externalUrl} ${registry.storage}` : ''
 }
 
-/** The file of a part. */
 export function fileOf(part: PartName): string {
   return `${part}.tar`
 }
 
 /**
- * What must be in a part. The manual of UCP 3.2 counts 27 files, and 26 were seen; the older ones say more than
- * 100 and name another key. A root of another version in the registry's archive is a backup of another version.
+ * Returns the entries that an archive must contain. The UCP 3.2 manual lists 27 files, but 26 were observed; older
+ * manuals expect over 100. The root folder of a DTR archive must name the expected version.
  */
 export function proofOf(
   part: PartName,
@@ -56,7 +55,7 @@ export function proofOf(
       if (set.parts?.includes('swarm') === false)
         return { form: 'tar', entries: ['^playbook\\.yml$'], atLeast: 1 }
       const entries = ['^playbook\\.yml$', '^swarm-ca\\.pem$']
-      // A swarm without UCP has one authority.
+      // A swarm without UCP has only the swarm's CA.
       return set.parts?.includes('ucp') === false
         ? { form: 'tar', entries, atLeast: 2 }
         : { form: 'tar', entries: [...entries, '^ucp-ca\\.pem$'], atLeast: 3 }
@@ -90,18 +89,17 @@ export function proofOf(
   }
 }
 
-/** The set's own document. */
 export const setProof: Proof = {
   form: 'json',
   entries: ['^format$', '^parts$', '^versions$', '^swarm$'],
   atLeast: 6,
 }
 
-/** Reads `set.json`. Undefined: it is none. */
+/** Parses `set.json`. Returns undefined if the text is invalid. */
 export function readSet(text: string): BackupSet | undefined {
   try {
     const value = JSON.parse(text) as Partial<BackupSet> | null
-    const isOne =
+    const isValid =
       value?.format === 'runbook.backup/1' &&
       typeof value.set === 'string' &&
       typeof value.cluster === 'string' &&
@@ -109,7 +107,7 @@ export function readSet(text: string): BackupSet | undefined {
       value.parts.every((part: unknown) => (partNames as readonly unknown[]).includes(part)) &&
       typeof value.versions?.ucp === 'string' &&
       typeof value.swarm?.host === 'string'
-    return isOne ? (value as BackupSet) : undefined
+    return isValid ? (value as BackupSet) : undefined
   } catch {
     return undefined
   }

@@ -6,14 +6,14 @@ import { askMember } from '../registry/facts.ts'
 import { swarmIn } from '../swarm/swarmIn.ts'
 import { newestBackup } from './wanted.ts'
 
-/** One line on the newest set. It says nothing where there is no cluster yet: then there is nothing to back up. */
+/** Returns a status row for the newest backup set; none if the cluster is not installed yet. */
 export function status(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { registry } = topology
   const managers = swarmIn(topology)?.managers
-  const isThere = managers
+  const isInstalled = managers
     ? managers.some(host => swarmSays(facts, host, 'state') === 'active')
     : registry?.hosts.some(host => answerTo(askMember(registry, host), facts))
-  if (!isThere) return []
+  if (!isInstalled) return []
   const { isFresh, is, words } = newestBackup(topology, facts)
   const state = isFresh ? 'ok' : is === 'unknown' ? 'unknown' : 'degraded'
   return [{ item: 'backup', state, detail: words }]

@@ -9,7 +9,7 @@ import { climbOf } from '../upgrades/climb.ts'
 import { asksFresh, freshBackup, type Freshness } from './fresh.ts'
 import { lossPages } from './lossFindings.ts'
 
-/** Pages of what is said where a backup is wanted before a change. */
+/** Help pages for the findings that require a backup before a change. */
 export const wantedPages: readonly RulePage[] = [
   {
     code: 'RB0869',
@@ -23,57 +23,61 @@ export const wantedPages: readonly RulePage[] = [
   ...lossPages,
 ]
 
-/** Upgrades say the same with codes of their own, since they need a backup also where the playbook names no place for one. */
+/** Upgrades have their own findings, because they need a backup even without a `backup` section. */
 const own = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
-/** Wants one also where the playbook names no place for backups: a switch of storage may cost every tag. */
+/** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
 const always = 'dtr.migrate'
 
-/** What to ask so that backups can be told of: nothing where the playbook has no `backup:`. */
+/** Returns the queries for backup records; none if the playbook has no `backup` section. */
 export function asksBackup(topology: Topology): readonly FactRef[] {
   return topology.backup === undefined ? [] : asksFresh(topology)
 }
 
-/** The newest set in words; `isFresh`: it is complete, verified, and young enough. */
+/** Describes the newest backup set. `isFresh` means complete, verified and recent enough. */
 export function newestBackup(
   topology: Topology,
   facts: Facts,
 ): { readonly is?: Freshness['is']; readonly isFresh: boolean; readonly words: string } {
   if (topology.backup === undefined) return { isFresh: false, words: 'the playbook has no `backup:`' }
-  const seen = freshBackup(topology, facts)
-  const who = swarmIn(topology) ? 'manager' : 'member'
+  const freshness = freshBackup(topology, facts)
+  const hostRole = swarmIn(topology) ? 'manager' : 'member'
   return {
-    is: seen.is,
-    isFresh: seen.is === 'fresh',
-    words: wordsOf(seen, topology.backup.maxAgeSeconds, who),
+    is: freshness.is,
+    isFresh: freshness.is === 'fresh',
+    words: wordsOf(freshness, topology.backup.maxAgeSeconds, hostRole),
   }
 }
 
-function wordsOf(seen: Freshness, mostSeconds: number, who: string): string {
+function wordsOf(freshness: Freshness, maxAgeSeconds: number, hostRole: string): string {
   const hours = (seconds: number): string => `${(seconds / 3600).toFixed(1)} h old`
-  switch (seen.is) {
+  switch (freshness.is) {
     case 'fresh':
-      return `backup ${seen.set} is complete and verified, ${hours(seen.ageSeconds)}`
+      return `backup ${freshness.set} is complete and verified, ${hours(freshness.ageSeconds)}`
     case 'stale':
-      return `the newest verified backup is ${seen.set}, ${hours(seen.ageSeconds)} (backup.maxAgeHours: ${mostSeconds / 3600})`
+      return `the newest verified backup is ${freshness.set}, ${hours(freshness.ageSeconds)} (backup.maxAgeHours: ${maxAgeSeconds / 3600})`
     case 'outdated':
-      return `backup ${seen.set} is of ${seen.of}, which no longer runs`
+      return `backup ${freshness.set} is of ${freshness.of}, which no longer runs`
     case 'unverified':
-      return `backup ${seen.set} is not complete and verified`
+      return `backup ${freshness.set} is not complete and verified`
     case 'none':
-      return `the ${who}s know of no backup`
+      return `the ${hostRole}s know of no backup`
     case 'unknown':
-      return `no ${who} could say which backups there are`
+      return `no ${hostRole} could say which backups there are`
   }
 }
 
-/** A finding that wants a backup: a note where there is a fresh one, else it says what there is and how to make one. */
+/** Downgrades a finding to a note if a fresh backup exists. Otherwise adds advice on creating a backup. */
 export function unlessBackedUp(finding: Finding, topology: Topology, facts: Facts): Finding {
-  const { help, ...said } = finding
+  const { help, ...withoutHelp } = finding
   if (topology.backup !== undefined && climbOf(topology, facts))
-    return { ...said, severity: 'note', message: `${finding.message} (the plan makes one before each)` }
+    return {
+      ...withoutHelp,
+      severity: 'note',
+      message: `${finding.message} (the plan makes one before each)`,
+    }
   const { isFresh, words } = newestBackup(topology, facts)
-  // What it helps with, a backup, is there.
-  if (isFresh) return { ...said, severity: 'note', message: `${finding.message} (${words})` }
+  // Drop the advice to make a backup, since a fresh backup exists.
+  if (isFresh) return { ...withoutHelp, severity: 'note', message: `${finding.message} (${words})` }
   if (topology.backup === undefined) return finding
   return {
     ...finding,
@@ -82,32 +86,33 @@ export function unlessBackedUp(finding: Finding, topology: Topology, facts: Fact
   }
 }
 
-/** The set that lets a plan do what cannot be undone, by what the managers remember; undefined: it needs none, or somebody accepted that there is none. */
+/** Returns the backup set that permits the plan's irreversible steps; undefined if the plan relies on no set. */
 export function leansOn(
   topology: Topology,
   { findings, facts }: { readonly findings: readonly Finding[]; readonly facts: Facts },
 ): string | undefined {
-  const seen = freshBackup(topology, facts)
-  if (topology.backup === undefined || seen.is !== 'fresh') return undefined
+  const freshness = freshBackup(topology, facts)
+  if (topology.backup === undefined || freshness.is !== 'fresh') return undefined
   const { words } = newestBackup(topology, facts)
-  const isAccepted = (code: string): boolean => topology.accepts?.some(one => one.code === code) === true
-  const isEased = findings.some(
-    one => one.severity === 'note' && one.message.endsWith(` (${words})`) && !isAccepted(one.code),
+  const isAccepted = (code: string): boolean => topology.accepts?.some(entry => entry.code === code) === true
+  const wasDowngraded = findings.some(
+    finding =>
+      finding.severity === 'note' && finding.message.endsWith(` (${words})`) && !isAccepted(finding.code),
   )
-  return isEased ? seen.set : undefined
+  return wasDowngraded ? freshness.set : undefined
 }
 
-/** Steps of a plan that would run and cannot be undone, where the playbook has backups made and none is fresh. Pure. */
+/** Reports irreversible steps that would run without a fresh backup. */
 export function backupWanted(topology: Topology, plan: Plan, facts: Facts): readonly Finding[] {
   const runs = new Set(
     preview(plan, facts)
-      .filter(one => one.will !== 'hold')
-      .map(one => one.step),
+      .filter(forecast => forecast.will !== 'hold')
+      .map(forecast => forecast.step),
   )
   const steps = plan.steps.filter(
     step =>
       step.risk === 'irreversible' &&
-      // A product's backup does not hold what own steps delete.
+      // A backup does not cover the data that custom steps delete.
       step.inferredRisk !== true &&
       runs.has(step.id) &&
       !own.includes(step.kind) &&
@@ -124,7 +129,7 @@ export function backupWanted(topology: Topology, plan: Plan, facts: Facts): read
     help:
       topology.backup === undefined
         ? 'back up, verify, then accept RB0869 with where the backup is; or write `backup:` and have runbook make one'
-        : 'accept RB0869 with the reason why none is needed',
+        : 'accept RB0869 with the reason why no backup is needed',
   }
   return settle(topology, wantedPages, [unlessBackedUp(finding, topology, facts)])
 }

@@ -2,7 +2,7 @@ import { flagsFor } from '../ucp/commands.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
 import type { Release } from './release.ts'
 
-/** Every vendor command used here: where it is documented and for which versions. */
+/** The vendor commands used in this folder, with their documentation and supported versions. */
 export const commands = [
   {
     name: 'ucp images',
@@ -19,7 +19,7 @@ export const commands = [
   },
 ] as const
 
-/** Prints the names of all images of a release. It changes nothing, so it does not take the name that is the bootstrapper's lock. */
+/** Returns the command that lists a release's images. It sets no container name, which would act as a lock. */
 export function listCommand({ product, image }: Release, ucp: UcpSpec | undefined): readonly string[] {
   if (product === 'dtr') return ['docker', 'run', '--rm', image, 'images']
   const socket = '/var/run/docker.sock:/var/run/docker.sock'

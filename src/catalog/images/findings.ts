@@ -13,19 +13,22 @@ import { wantedReleases } from './wanted.ts'
 
 const find = finder(pages)
 
-/** What hosts will need of the bundle and it does not have, and hosts that have no room for what it has. */
+/** Reports archives missing from the offline bundle, and hosts without enough disk space for the images. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   if (!topology.bundle) return []
   const wanted = wantedReleases(topology, facts)
-  const wrong = new Set(wanted.flatMap(one => lacking(topology, one) ?? []))
+  const wrong = new Set(wanted.flatMap(needed => lacking(topology, needed) ?? []))
   return settle(topology, pages, [
     ...[...wrong, ...brokenPackages(topology, facts)].map(message =>
       find('RB0231', ['bundle'], message, HELP),
     ),
     ...[...new Set(wanted.map(({ host }) => host))].flatMap(host => {
-      const archives = wanted.flatMap(one => (one.host === host ? (archiveOf(topology, one) ?? []) : []))
-      const stays = archives.reduce((sum, one) => sum + one.unpackedBytes, 0)
-      const needed = stays + Math.max(0, ...archives.map(one => one.bytes + one.unpackedBytes))
+      const archives = wanted.flatMap(needed =>
+        needed.host === host ? (archiveOf(topology, needed) ?? []) : [],
+      )
+      const unpackedTotal = archives.reduce((sum, archive) => sum + archive.unpackedBytes, 0)
+      const needed =
+        unpackedTotal + Math.max(0, ...archives.map(archive => archive.bytes + archive.unpackedBytes))
       const freeMb = freeDataMb(facts, host)
       if (freeMb === undefined || freeMb * 1024 * 1024 >= needed) return []
       const free = sizeText(freeMb * 1024 * 1024)
@@ -44,7 +47,7 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   ])
 }
 
-/** Packages that an engine is to be installed or upgraded from, and that are not what the list says. */
+/** Lists the damaged or missing packages in the bundle, if an engine install or upgrade needs them. */
 function brokenPackages(topology: Topology, facts: Facts): readonly string[] {
   const { bundle, docker } = topology
   const isNeeded =

@@ -8,7 +8,7 @@ import { kinds } from './kinds.ts'
 import { model } from './model.ts'
 import { afterEngines, beforeEngines } from './plays.ts'
 
-/** The images of UCP and DTR, side by side on every host that will need them. Of an installation each host waits for its own alone. */
+/** Fetches the UCP and DTR images on all hosts in parallel. During an install, a host waits only for its own images. */
 export const images: Product = {
   name: 'images',
   wanted,
@@ -25,7 +25,7 @@ export const images: Product = {
   model,
 }
 
-/** The same for an upgrade that begins with the engines: a product of its own because of its place, before them. */
+/** Fetches images before an engine upgrade. A separate product, because it must be ordered before Docker. */
 export const imagesAhead: Product = {
   ...images,
   name: 'imagesAhead',

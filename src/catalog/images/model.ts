@@ -7,11 +7,11 @@ import { exit } from '../os/model.ts'
 const NO_DAEMON =
   'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n'
 
-/** A host with a good line has all of them in about this time. */
+/** Typical time to pull all images of a release over a fast connection. */
 const PULL_TAKES_MS = 60_000
 const LOAD_TAKES_MS = 30_000
 
-/** How the twin's engines answer about images: a host has those of the bootstrappers whose lists it keeps. */
+/** Simulates the image scripts. A host has a release's images if it has stored the release's image list. */
 export const model: Model = (line, host, estate) => {
   const [program, flag, , name, image = ''] = line.argv
   if (program !== 'sh' || flag !== '-c' || !name?.startsWith('runbook-images-')) return undefined
@@ -36,7 +36,7 @@ export const model: Model = (line, host, estate) => {
   }
 }
 
-/** An archive that has come is gone again when it is loaded. */
+/** Simulates loading an archive, which is deleted afterwards. */
 function load(estate: Estate, host: string, image: string, archive: string): Exit | Pending {
   if (!estate.hosts[host]?.files[archive])
     return exit(1, '', `sh: 1: cannot open ${archive}: No such file or directory\n`)
@@ -50,7 +50,7 @@ function load(estate: Estate, host: string, image: string, archive: string): Exi
   }
 }
 
-/** All that a bootstrapper lists is there from now on. */
+/** Records that a simulated host has all images of a release. */
 export function keepImages(estate: Estate, host: string, image: string): void {
   const state = engineState(estate, host)
   const [repository = '', version = ''] = image.split(/:(?=[^/]*$)/)

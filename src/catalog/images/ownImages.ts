@@ -1,9 +1,9 @@
 import type { HostName, StepId } from '../../plan/step.ts'
 import type { Release } from './release.ts'
 
-/** Of steps that come before: those that bring a host the images of this product, by host; those that bring it other images; and the rest. */
+/** Splits step ids into this product's image steps (`of`), other image steps (`beside`) and the rest. */
 export function ownImages(
-  before: readonly StepId[],
+  stepIds: readonly StepId[],
   product: Release['product'],
 ): {
   readonly of: ReadonlyMap<HostName, readonly StepId[]>
@@ -13,12 +13,12 @@ export function ownImages(
   const of = new Map<HostName, StepId[]>()
   const beside = new Map<HostName, StepId[]>()
   const others: StepId[] = []
-  for (const id of before) {
-    const [, host, whose] = /^images\.(?:pull|load)@([^:]+):(\w+)-/.exec(id) ?? []
+  for (const id of stepIds) {
+    const [, host, stepProduct] = /^images\.(?:pull|load)@([^:]+):(\w+)-/.exec(id) ?? []
     if (host === undefined) others.push(id)
     else {
-      const found = whose === product ? of : beside
-      found.set(host, [...(found.get(host) ?? []), id])
+      const group = stepProduct === product ? of : beside
+      group.set(host, [...(group.get(host) ?? []), id])
     }
   }
   return { of, beside, others }

@@ -1,6 +1,6 @@
 import type { RulePage } from '../../plan/finding.ts'
 
-/** Pages of what only hosts can tell. */
+/** Help pages for image problems that only host facts reveal. */
 export const pages: readonly RulePage[] = [
   {
     code: 'RB0231',
@@ -13,7 +13,7 @@ export const pages: readonly RulePage[] = [
     code: 'RB0232',
     severity: 'error',
     title: 'A host has too little room for its images',
-    why: 'An archive lies on the host while the engine unpacks it and then stores its layers. So for a while the largest one takes its room twice, and the archive’s besides. A disk that fills up stops everything on the host.',
+    why: 'While Docker loads an archive, the host needs space for the archive, its unpacked content and the stored layers at the same time. A disk that fills up stops everything on the host.',
     fix: 'Make room under /var: `docker system df` says what fills it. Accept the finding if /var/lib/docker has a disk of its own with room enough.',
     acceptable: true,
     sources: [

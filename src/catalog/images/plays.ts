@@ -16,31 +16,31 @@ import { wantedReleases, type WantedRelease } from './wanted.ts'
 
 const SECTION = 'Images'
 
-/** On hosts that get their engine first: none of them waits for the engine of another. */
+/** Fetches images after the engine is installed. Each host waits only for its own engine. */
 export const afterEngines: Play = ({ topology, facts, after }) => {
-  const ahead = hostsAhead(topology, facts)
+  const prefetchHosts = hostsAhead(topology, facts)
   const needsOf = (host: HostName): readonly StepId[] => {
-    const own = `docker.engine@${host}`
-    return after.includes(own) ? [own] : after
+    const engineStepId = `docker.engine@${host}`
+    return after.includes(engineStepId) ? [engineStepId] : after
   }
-  return fetchSteps(topology, facts, needsOf, host => !ahead.includes(host))
+  return fetchSteps(topology, facts, needsOf, host => !prefetchHosts.includes(host))
 }
 
-/** Before any engine is taken down for an upgrade: on hosts whose engine runs. */
+/** Fetches images on hosts with a running engine, before any engine is stopped for an upgrade. */
 export const beforeEngines: Play = ({ topology, facts, after }) => {
-  const ahead = hostsAhead(topology, facts)
+  const prefetchHosts = hostsAhead(topology, facts)
   const steps = fetchSteps(
     topology,
     facts,
     () => after,
-    host => ahead.includes(host),
+    host => prefetchHosts.includes(host),
   )
   const [first] = steps
-  // Every engine waits for all of them: a plan would grow with the square of the hosts.
+  // Without a barrier, each engine would depend on every fetch, and the plan would grow quadratically.
   return first === undefined || steps.length === 1 ? steps : [...steps, barrier(first, steps)]
 }
 
-/** One step that stands for many others. It does nothing. */
+/** Returns an empty step that finishes when all the given steps have finished. */
 function barrier({ host }: Step, steps: readonly Step[]): Step {
   const needed = new Set(steps.flatMap(step => step.needs))
   return {
@@ -59,34 +59,30 @@ function barrier({ host }: Step, steps: readonly Step[]): Step {
   }
 }
 
-/** Where engines are upgraded, the hosts that can fetch images before; else none. */
+/** Returns the hosts that can fetch images before an engine upgrade; none if no upgrade is planned. */
 function hostsAhead(topology: Topology, facts: Facts): readonly HostName[] {
   if (!climbOf(topology, facts) && outdated(topology, facts).length === 0) return []
   return topology.docker.hosts.filter(host => answerTo(askEngine(topology, host), facts)?.running === true)
 }
 
-/**
- * One step for each release and host. Hosts go side by side; one of them has its releases one after another, as it has all steps, those of UCP
- * first. Of what a bundle lacks there is none: that is a finding, which refuses the plan.
- */
+/** Returns one step per release and host. Releases missing from the bundle get no step; a finding reports them. */
 function fetchSteps(
   topology: Topology,
   facts: Facts,
   needsOf: (host: HostName) => readonly StepId[],
-  isMeant: (host: HostName) => boolean,
+  includesHost: (host: HostName) => boolean,
 ): readonly Step[] {
-  const wanted = wantedReleases(topology, facts).filter(({ host }) => isMeant(host))
-  // Those of one release stand together: they are read as one.
+  const wanted = wantedReleases(topology, facts).filter(({ host }) => includesHost(host))
+  // Group the steps by release, so that the plan can show each release as one entry.
   const releases = [...new Set(wanted.map(({ image }) => image))]
   return releases
-    .flatMap(image => wanted.filter(one => one.image === image))
+    .flatMap(image => wanted.filter(needed => needed.image === image))
     .flatMap(release => {
       const needs = needsOf(release.host)
       return topology.bundle ? (loadStep(topology, release, needs) ?? []) : pullStep(topology, release, needs)
     })
 }
 
-/** What both kinds share. */
 function common(topology: Topology, { host, image }: WantedRelease, needs: readonly StepId[]) {
   return {
     ...plain,
@@ -96,7 +92,7 @@ function common(topology: Topology, { host, image }: WantedRelease, needs: reado
     requires: [{ ...askEngine(topology, host), is: { running: true } }],
     goal: [{ ...askListed(host, image), is: { complete: true } }],
     withinSeconds: 5,
-    // They harm nobody, and the next try needs them.
+    // A rollback keeps the images: they are harmless, and the next attempt needs them.
     undo: { run: [], goal: [], withinSeconds: 0 },
   }
 }
@@ -124,11 +120,11 @@ function pullStep(topology: Topology, release: WantedRelease, needs: readonly St
   }
 }
 
-/** Where archives lie until they are loaded. The name of each has its digest, so that what a broken line left there is known for its beginning. */
+/** Staging folder for archives. File names include the digest, so that an interrupted transfer can resume. */
 const SPOOL = '/var/lib/runbook/archives'
-/** Slower lines than this, in bytes a second, are taken for dead. */
+/** Minimum transfer rate in bytes per second, from which the timeout is computed. */
 const SLOWEST = 500_000
-/** Long enough for any disk that works: a busy one was seen to take minutes for 60 MB. */
+/** A generous timeout: a busy disk was observed to take minutes for 60 MB. */
 const LOAD_SECONDS = 3600
 
 function loadStep(topology: Topology, release: WantedRelease, needs: readonly StepId[]): Step | undefined {

@@ -15,13 +15,12 @@ export const pages: readonly RulePage[] = [
 
 const find = finder(pages)
 
-/** What a playbook alone says of its bundle. */
 export function rules(topology: Topology): readonly Finding[] {
   const { ucp, dtr } = topology
   const wanted = [
     ...(ucp ? [{ product: 'ucp', version: ucp.version } as const] : []),
     ...(dtr ? [{ product: 'dtr', version: dtr.version } as const] : []),
   ]
-  const wrong = new Set(wanted.flatMap(one => lacking(topology, one) ?? []))
-  return [...wrong].map(message => find('RB0230', ['bundle'], message, HELP))
+  const problems = new Set(wanted.flatMap(release => lacking(topology, release) ?? []))
+  return [...problems].map(message => find('RB0230', ['bundle'], message, HELP))
 }

@@ -1,25 +1,21 @@
-/**
- * Shell texts for images, each named by the word that follows it in argv. POSIX sh and docker only.
- *
- * What a bootstrapper lists is kept on the host when all of it has come: so to ask whether it is still there starts no container.
- */
+/** Shell scripts for images. A release's image list is cached on the host, so later checks start no container. */
 
-/** Words: IMAGE, the bootstrapper. Where its list is kept. */
+/** Sets `list` to the path of the cached image list. Arguments: IMAGE (the installer). */
 const LIST = `lists=$HOME/.runbook/images
 [ ! -O /var/lib/runbook ] || lists=/var/lib/runbook/images
 list=$lists/$(printf %s "$1" | tr / +)`
 
-/** Read-only. Words: IMAGE. How many images it lists, then a line for each that is there. Exit 3: nobody has kept its list here. */
+/** Prints the number of listed images, then a line per present image. Exits with 3 without a list. Arguments: IMAGE. */
 export const listScript = `${LIST}
 [ -f "$list" ] || exit 3
 echo "listed=$(grep -c . "$list")"
 xargs docker image inspect --format there <"$list"`
 
-/** What `"$@"` prints as the names of images, in `names`. Its log may stand among them. */
+/** Runs `"$@"` and sets `names` to the image names in its output, ignoring log lines. */
 const NAMES = `said=$("$@") || exit
 names=$(printf '%s\\n' "$said" | tr -d '\\r' | grep -E '^[^ =]+/[^ =]+:[^ /=]+$') || { echo "$image lists no images" >&2; exit 1; }`
 
-/** In `missing`, those of `names` that are not here, by one question to the engine. Where its answer names none, none may be here. */
+/** Sets `missing` to the images in `names` that the host lacks; to all images if Docker's error names none. */
 const MISSING = `missing=
 said=$(docker image inspect --format there $names 2>&1 >/dev/null) ||
   missing=$(printf '%s\\n' "$said" | sed -n 's/.*[Nn]o such image: *//p' | grep .) || missing=$names`
@@ -27,9 +23,8 @@ said=$(docker image inspect --format there $names 2>&1 >/dev/null) ||
 const KEEP_LIST = `mkdir -p "$lists" && printf '%s\\n' "$names" >"$list.new" && mv -f "$list.new" "$list"`
 
 /**
- * Words: IMAGE MIRROR, then the command line that lists its images. Brings all of them here, eight at a time: most share nearly all of their
- * layers, and one that has much of its own shall not come last. From MIRROR, unless that is empty, they get the names by which the product knows
- * them; what it does not have comes from where the product would fetch it.
+ * Pulls all images of a release, eight at a time. Arguments: IMAGE MIRROR LIST-COMMAND…. Images from MIRROR are
+ * retagged with the vendor's names; images that MIRROR lacks come from the vendor.
  */
 export const pullScript = `set -u
 ${LIST}
@@ -59,9 +54,8 @@ for lane in $lanes; do wait "$lane" || bad=1; done
 ${KEEP_LIST}`
 
 /**
- * Words: IMAGE ARCHIVE SHA256 OWN, then the command line that lists its images. Loads an archive that has come to this host, once its digest is the
- * one that was planned, and takes it away whatever becomes of it. OWN is the bootstrapper's name in the archive. An archive that lacks an image is
- * another one than its list says.
+ * Verifies, loads and deletes an image archive, then checks that no image is missing. Arguments: IMAGE ARCHIVE SHA256
+ * OWN LIST-COMMAND…, where OWN is the installer's name in the archive.
  */
 export const loadScript = `set -u
 ${LIST}

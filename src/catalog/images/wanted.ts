@@ -13,35 +13,31 @@ import { climbOf } from '../upgrades/climb.ts'
 import type { Part } from '../upgrades/rules.ts'
 import type { Release } from './release.ts'
 
-/** A release that a host will need, and does not run yet. */
 export interface WantedRelease extends Release {
   readonly host: HostName
 }
 
-/**
- * The images that steps of this plan will need, host by host: those of every version that is still to run there. Where a version runs its
- * images are there, so a cluster that is as it should be needs none, and is asked nothing. Nobody can tell of a host that did not answer.
- */
+/** Lists, per host, the releases that the plan will install. Skips running versions and unreachable hosts. */
 export function wantedReleases(topology: Topology, facts: Facts): readonly WantedRelease[] {
   const moves = climbOf(topology, facts)?.moves
-  const hops = (part: Part, way: UpgradePath | undefined): readonly string[] =>
+  const hops = (part: Part, path: UpgradePath | undefined): readonly string[] =>
     moves?.filter(move => move.part === part).map(move => move.to) ??
-    (way?.kind === 'hops' ? way.versions : [])
+    (path?.kind === 'hops' ? path.versions : [])
   return [...ucpReleases(topology, facts, hops), ...dtrReleases(topology, facts, hops)]
 }
 
-type Hops = (part: Part, way: UpgradePath | undefined) => readonly string[]
+type Hops = (part: Part, path: UpgradePath | undefined) => readonly string[]
 
 function ucpReleases(topology: Topology, facts: Facts, hops: Hops): readonly WantedRelease[] {
   const { ucp } = topology
   if (!ucp) return []
-  const ahead = hops('ucp', wayOf(ucp, facts))
+  const upcoming = hops('ucp', wayOf(ucp, facts))
   return [...ucp.managers, ...ucp.workers].flatMap(host => {
     const node = answerTo(askNode(host), facts)
     if (node === undefined) return []
-    // Who comes anew joins after an upgrade, in the new version.
+    // A new node joins after the upgrade, so it needs only the final version.
     const versions =
-      node === null ? [ucp.version] : ahead.filter(one => compareVersions(one, node.version) > 0)
+      node === null ? [ucp.version] : upcoming.filter(version => compareVersions(version, node.version) > 0)
     return versions.map(version => ({ host, ...ucpRelease(topology, version) }))
   })
 }
@@ -51,16 +47,18 @@ function dtrReleases(topology: Topology, facts: Facts, hops: Hops): readonly Wan
   if (!wanted) return []
   const { dtr } = wanted
   const { version: running, newest } = membersOf(wanted, facts)
-  const ahead = hops('dtr', running === undefined ? undefined : dtrPath(running, dtr.version, newest))
+  const upcoming = hops('dtr', running === undefined ? undefined : dtrPath(running, dtr.version, newest))
   return dtr.replicas.flatMap(({ host, id }) => {
     const parts = answerTo(askReplica({ host }), facts)
     if (parts === undefined) return []
-    const own = parts?.[id]
-    const isThere = own !== undefined && own.containers > 0
-    // A replica joins in the version of the others, and is upgraded with them.
-    const versions = isThere ? ahead : [...new Set([running ?? dtr.version, ...ahead])]
+    const replica = parts?.[id]
+    const isInstalled = replica !== undefined && replica.containers > 0
+    // A new replica joins with the version of the others and is then upgraded with them.
+    const versions = isInstalled ? upcoming : [...new Set([running ?? dtr.version, ...upcoming])]
     return versions
-      .filter(version => !isThere || own.version === '' || compareVersions(version, own.version) > 0)
+      .filter(
+        version => !isInstalled || replica.version === '' || compareVersions(version, replica.version) > 0,
+      )
       .map(version => ({ host, ...dtrRelease(topology, version) }))
   })
 }
@@ -75,7 +73,12 @@ function dtrRelease({ dtr }: Topology, version: string): Release {
   return release('dtr', version, at?.repository ?? dtrPrefix(version), dtrPrefix(version))
 }
 
-function release(product: Release['product'], version: string, from: string, vendor: string): Release {
-  const image = `${from}/${product}:${version}`
-  return { product, version, image, ...(from !== vendor && { mirror: from }) }
+function release(
+  product: Release['product'],
+  version: string,
+  repository: string,
+  vendorRepository: string,
+): Release {
+  const image = `${repository}/${product}:${version}`
+  return { product, version, image, ...(repository !== vendorRepository && { mirror: repository }) }
 }

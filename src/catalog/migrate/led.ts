@@ -7,7 +7,7 @@ import { programs } from '../loadBalancer/programs.ts'
 import { rendered } from '../loadBalancer/rendered.ts'
 import { servedBy } from './registries.ts'
 
-/** DTR's playbook with its clients led to DTR itself, or to others. */
+/** Returns the topology with DTR's load balancer pool pointing at `members`, or at DTR itself by default. */
 export function leadingTo(topology: Topology, members?: { readonly [name: string]: string }): Topology {
   const { loadBalancer } = topology
   if (!loadBalancer?.dtr) return topology
@@ -18,65 +18,62 @@ export function leadingTo(topology: Topology, members?: { readonly [name: string
   }
 }
 
-/**
- * Whom the balancers of DTR's playbook lead its clients to now. 'both': they disagree, as after a change that broke off.
- * @returns undefined where one of them could not tell
- */
+/** Returns where the load balancers send DTR's clients: 'both' if they disagree, undefined if unknown. */
 export function ledNow(
   topology: Topology,
-  young: Topology,
+  registryTopology: Topology,
   spec: RegistrySpec,
   facts: Facts,
 ): 'DTR' | 'the open registry' | 'both' | undefined {
   const { loadBalancer } = topology
   if (!loadBalancer?.dtr) return undefined
-  const moved = leadingTo(topology, servedBy(young, spec))
-  const seen = new Set<boolean | undefined>()
+  const moved = leadingTo(topology, servedBy(registryTopology, spec))
+  const usesRegistry = new Set<boolean | undefined>()
   if (loadBalancer.kind === 'external') {
     const members = answerTo(askMembers(loadBalancer, 'dtr'), facts)
-    seen.add(members === undefined ? undefined : spec.hosts.some(host => members?.[host] === true))
+    usesRegistry.add(members === undefined ? undefined : spec.hosts.some(host => members?.[host] === true))
   } else
     for (const on of loadBalancer.hosts) {
       const { runtime } = programs[loadBalancer.kind]
       if (runtime) {
         const state = answerTo(ask(runtime.fact, on), facts)
-        seen.add(state === undefined ? undefined : state?.servers[MOVED] !== undefined)
+        usesRegistry.add(state === undefined ? undefined : state?.servers[MOVED] !== undefined)
       } else {
         const loaded = answerTo(askBalancer(loadBalancer.kind, on), facts)
-        seen.add(
+        usesRegistry.add(
           loaded === undefined
             ? undefined
             : loaded?.description === rendered(moved, loadBalancer).description,
         )
       }
     }
-  if (seen.has(undefined)) return undefined
-  return seen.size === 2 ? 'both' : seen.has(true) ? 'the open registry' : 'DTR'
+  if (usesRegistry.has(undefined)) return undefined
+  return usesRegistry.size === 2 ? 'both' : usesRegistry.has(true) ? 'the open registry' : 'DTR'
 }
 
 export const pages: readonly RulePage[] = [
   {
     code: 'RB1062',
     severity: 'error',
-    title: 'Clients are not where they would be moved from',
-    why: "Images are copied from the registry that clients push to. The other way round, older images would replace newer ones. Who that is, the balancers of DTR's playbook say.",
+    title: 'Clients do not use the registry that the migration copies from',
+    why: "Images are copied from the registry that clients push to. In the other direction, older images would replace newer ones. The load balancers in DTR's playbook show which registry clients use.",
     fix: 'Where clients are led to the open registry already, there is nothing left to copy; `--back` takes them to DTR again. Where a change of the balancers broke off, `runbook resume` finishes it.',
   },
 ]
 
-/** @param way what is to be done; 'copy': only images, and clients stay with DTR */
+/** Checks that clients currently use the registry that the migration copies from. */
 export function notThere(
   way: 'copy' | 'cutover' | 'back',
   topology: Topology,
-  young: Topology,
+  registryTopology: Topology,
   spec: RegistrySpec,
   facts: Facts,
 ): readonly Finding[] {
-  // Without a balancer of ours nobody is led anywhere: copying needs none.
+  // Copying images works without a managed load balancer.
   if (way === 'copy' && !topology.loadBalancer?.dtr) return []
-  const now = ledNow(topology, young, spec, facts)
+  const active = ledNow(topology, registryTopology, spec, facts)
   const wanted = way === 'back' ? 'the open registry' : 'DTR'
-  if (now === wanted) return []
+  if (active === wanted) return []
   const found = { code: 'RB1062', severity: 'error', path: ['loadBalancer', 'dtr'] } as const
   if (!topology.loadBalancer?.dtr)
     return [
@@ -90,13 +87,13 @@ export function notThere(
     {
       ...found,
       message:
-        now === undefined
+        active === undefined
           ? "the balancers do not tell whom they lead DTR's clients to"
-          : `DTR's clients are led to ${now === 'both' ? 'DTR by one balancer, and to the open registry by another' : now}`,
+          : `DTR's clients are led to ${active === 'both' ? 'DTR by one balancer, and to the open registry by another' : active}`,
       help:
-        now === undefined
-          ? 'see that they run: `runbook status`'
-          : now === 'both'
+        active === undefined
+          ? 'check that the load balancers are running: `runbook status`'
+          : active === 'both'
             ? '`runbook resume` finishes what broke off'
             : way === 'back'
               ? 'there is no way back to go'

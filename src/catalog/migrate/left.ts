@@ -1,10 +1,10 @@
-/** What DTR keeps of a repository that the open registry has no place for, by the answers of its API. Pure. */
+/** A DTR repository feature that the open registry lacks, and how to list its entries through the DTR API. */
 export interface Extra {
-  /** 'teams': as it is told. */
+  /** The feature's name in messages, such as 'teams'. */
   readonly what: string
-  /** Behind /api/v0/repositories/NAMESPACE/NAME/. */
+  /** API path below /api/v0/repositories/NAMESPACE/NAME/. */
   readonly path: string
-  /** Whether an entry is one at all, and how it is called. */
+  /** Returns an entry's display name, or undefined to skip the entry. */
   readonly nameOf: (entry: Entry) => string | undefined
 }
 
@@ -41,17 +41,17 @@ function text(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '?'
 }
 
-/** Names of what an answer lists: an array, or an object with one. Undefined: it is neither. */
-export function namesIn(extra: Extra, body: unknown): readonly string[] | undefined {
+/** Lists the entry names in an API response: an array, or an object that contains an array. Otherwise undefined. */
+export function namesIn(feature: Extra, body: unknown): readonly string[] | undefined {
   if (body === null) return []
   if (typeof body !== 'object') return undefined
   const list: unknown = Array.isArray(body)
     ? body
-    : Object.values(body).find(one => Array.isArray(one) || one === null)
+    : Object.values(body).find(item => Array.isArray(item) || item === null)
   if (list === null) return []
   if (!Array.isArray(list)) return undefined
   return list
-    .filter((one): one is Entry => typeof one === 'object' && one !== null)
-    .flatMap(one => extra.nameOf(one) ?? [])
+    .filter((item): item is Entry => typeof item === 'object' && item !== null)
+    .flatMap(item => feature.nameOf(item) ?? [])
     .sort()
 }

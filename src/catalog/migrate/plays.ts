@@ -14,26 +14,26 @@ import { leadingTo } from './led.ts'
 import { CHECKS, dtrImages, openImages, servedBy } from './registries.ts'
 
 const [IMAGES, CLOSED, CUTOVER, AFTERWARDS] = ['Images', 'Read-only moment', 'Cutover', 'Afterwards'] as const
-/** While both registries take pushes it may take its time. */
+/** Timeout of the first copy, during which clients can still push. */
 const FIRST_SECONDS = 48 * 3600
-/** While nobody can push, it may not. */
+/** Timeout of the final copy, during which pushes are blocked. */
 const LAST_SECONDS = 3600
 
-/** What is moved where. The plan's own playbook is DTR's, with the hosts of both. */
+/** The options of a migration. The plan uses DTR's playbook, extended by the open registry's hosts. */
 export interface Migration {
-  /** 'copy': clients stay where they are, and the hosts are only read. */
+  /** 'copy' only copies images; it does not redirect clients or change hosts. */
   readonly way: 'copy' | 'cutover' | 'back'
-  /** The open registry's playbook, with the same hosts, and its files as they are named from DTR's. */
+  /** The open registry's playbook, with file paths relative to DTR's playbook. */
   readonly young: Topology
   readonly spec: RegistrySpec
-  /** Images without a tag that are wanted, 'team/app@sha256:…'. */
+  /** Untagged images to copy too, such as 'team/app@sha256:…'. */
   readonly also: readonly string[]
   readonly except: readonly string[]
 }
 
 /**
- * Clients go over from DTR to the open registry, or back. What is missing is copied while all goes on; then the one that they leave refuses pushes
- * for a moment, the last images are copied, the balancer leads elsewhere, and the one that they left is as it was.
+ * Moves clients from DTR to the open registry, or back: copies the images, makes the source read-only, copies the
+ * remaining images, switches the load balancer, and makes the source writable again.
  */
 export function migrate(migration: Migration): Play {
   return context => {
@@ -45,13 +45,13 @@ export function migrate(migration: Migration): Play {
 
 function there(context: Context, wanted: Wanted, { young, spec, also, except }: Migration): readonly Step[] {
   const donor = donorOf(wanted, context.facts)
-  const what = {
+  const transfer = {
     copy: dtrImages(wanted, donor),
     into: openImages(young, spec),
     also: [...new Set([...also, ...usedOf(wanted, context.facts)])].sort(),
     except,
   }
-  const first = copy(donor.host, what, context.after)
+  const first = copy(donor.host, transfer, context.after)
   const trusted = trust(context, wanted, spec)
   const { before, then } = lead(
     { ...context, after: [first.id] },
@@ -67,17 +67,17 @@ function there(context: Context, wanted: Wanted, { young, spec, also, except }: 
     risk: 'interrupts' as const,
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }
-  const last = copy(donor.host, what, [closed.id], true)
-  const led = then([last.id]).map(step => ({ ...step, section: CUTOVER }))
+  const last = copy(donor.host, transfer, [closed.id], true)
+  const switched = then([last.id]).map(step => ({ ...step, section: CUTOVER }))
   const opened = {
-    ...readOnly(wanted, donor, false, ends([last, ...led])),
+    ...readOnly(wanted, donor, false, ends([last, ...switched])),
     ...{ title: 'Have DTR take pushes again; no client is led to it any more', section: AFTERWARDS },
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }
-  return [first, ...trusted, ...before, closed, last, ...led, opened]
+  return [first, ...trusted, ...before, closed, last, ...switched, opened]
 }
 
-/** Engines trust whoever signed DTR's certificate for its name. They have to trust the other one, too, before it answers there. */
+/** Installs the open registry's CA on all engines before that registry starts answering under DTR's name. */
 function trust(context: Context, { topology, dtr }: Wanted, { certificates }: RegistrySpec): readonly Step[] {
   if (certificates === undefined || certificates.ca.sha256 === dtr.certificates?.ca.sha256) return []
   const name = new URL(dtr.externalUrl).host
@@ -104,45 +104,51 @@ function trust(context: Context, { topology, dtr }: Wanted, { certificates }: Re
 
 function back(context: Context, wanted: Wanted, { young, spec, also, except }: Migration): readonly Step[] {
   const donor = donorOf(wanted, context.facts)
-  const own = { ...context, topology: young }
-  const what = {
+  const registryContext = { ...context, topology: young }
+  const transfer = {
     copy: openImages(young, spec),
     into: dtrImages(wanted, donor),
     also: [...new Set([...also, ...usedOf(wanted, context.facts)])].sort(),
     except: [...except, CHECKS],
   }
-  const first = copy(donor.host, what, context.after)
+  const first = copy(donor.host, transfer, context.after)
   const { before, then } = lead(
     { ...context, after: [first.id] },
     {
       from: leadingTo(context.topology, servedBy(young, spec)),
       to: leadingTo(context.topology),
-      requires: wanted.dtr.replicas.map(one => ({ ...askPing(one), is: { code: 200 } })),
+      requires: wanted.dtr.replicas.map(replica => ({ ...askPing(replica), is: { code: 200 } })),
     },
   )
   const closed: Step[] = []
   for (const host of spec.hosts) {
     const needs = closed.length === 0 ? ends([first, ...before]) : ends(closed)
-    closed.push({ ...close(own, spec, host, needs), section: CLOSED })
+    closed.push({ ...close(registryContext, spec, host, needs), section: CLOSED })
   }
-  const last = copy(donor.host, what, ends(closed), true)
-  const led = then([last.id]).map(step => ({ ...step, section: CUTOVER }))
-  const opened = open(own, spec, ends([last, ...led])).map(step => ({ ...step, section: AFTERWARDS }))
-  return [first, ...before, ...closed, last, ...led, ...opened]
+  const last = copy(donor.host, transfer, ends(closed), true)
+  const switched = then([last.id]).map(step => ({ ...step, section: CUTOVER }))
+  const opened = open(registryContext, spec, ends([last, ...switched])).map(step => ({
+    ...step,
+    section: AFTERWARDS,
+  }))
+  return [first, ...before, ...closed, last, ...switched, ...opened]
 }
 
-/** Images without a tag that services name: whoever asked could not tell, has none to add. */
+/** Returns the untagged images that swarm services use; none if the services could not be read. */
 function usedOf(wanted: Wanted, facts: Facts): readonly string[] {
   return answerTo(askUsed(wanted), facts) ?? []
 }
 
 function copy(
   host: string,
-  what: { readonly copy: ImageRegistry; readonly into: ImageRegistry } & Pick<ImageCopy, 'also' | 'except'>,
+  transfer: { readonly copy: ImageRegistry; readonly into: ImageRegistry } & Pick<
+    ImageCopy,
+    'also' | 'except'
+  >,
   needs: readonly StepId[],
   isLast = false,
 ): Step {
-  const names = `${new URL(what.copy.url).host} to ${new URL(what.into.url).host}`
+  const names = `${new URL(transfer.copy.url).host} to ${new URL(transfer.into.url).host}`
   return {
     ...plain,
     id: `registry.copy@${host}:${isLast ? 'last' : 'first'}`,
@@ -155,12 +161,12 @@ function copy(
     needs,
     run: [
       {
-        ...what,
+        ...transfer,
         ...(isLast && { last: true as const }),
         timeoutSeconds: isLast ? LAST_SECONDS : FIRST_SECONDS,
       },
     ],
-    // Nothing but the copying itself tells whether anything is missing.
+    // The step has no goal, because only the copy itself can detect missing images.
     goal: [],
     opaque: true,
     withinSeconds: 0,
@@ -169,7 +175,7 @@ function copy(
   }
 }
 
-/** What nothing of these steps waits for. */
+/** Returns the ids of the steps on which no other given step depends. */
 function ends(steps: readonly Step[]): readonly StepId[] {
   return steps.filter(({ id }) => !steps.some(({ needs }) => needs.includes(id))).map(({ id }) => id)
 }

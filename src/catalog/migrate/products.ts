@@ -11,7 +11,7 @@ import type { Product } from '../product.ts'
 import { notThere } from './led.ts'
 import { migrate, type Migration } from './plays.ts'
 
-/** The products as `migrate` has them: all that it does is one play, in order. */
+/** Returns the products for `migrate`. Only DTR is active, and its play is the whole migration. */
 export function migrating(migration: Migration): readonly Product[] {
   const play = migrate(migration)
   return products.map(product => {
@@ -22,7 +22,7 @@ export function migrating(migration: Migration): readonly Product[] {
       asks: topology => [
         ...replicas(topology),
         ...usedImages(topology),
-        ...[topology, migration.young].flatMap(one => balancers(one)),
+        ...[topology, migration.young].flatMap(playbook => balancers(playbook)),
       ],
       plays: { converge: play },
       findings: (topology, facts) =>
@@ -31,11 +31,12 @@ export function migrating(migration: Migration): readonly Product[] {
   })
 }
 
-/** Which replica is asked for the others, and who signs their certificate. */
 function replicas(topology: Topology): readonly FactRef[] {
   const wanted = wantedOf(topology)
-  return (wanted?.dtr.replicas ?? []).flatMap(one =>
-    wanted ? [askPing(one), askCluster(wanted, one), ask(ca, one.host, { port: one.httpsPort })] : [],
+  return (wanted?.dtr.replicas ?? []).flatMap(replica =>
+    wanted
+      ? [askPing(replica), askCluster(wanted, replica), ask(ca, replica.host, { port: replica.httpsPort })]
+      : [],
   )
 }
 
@@ -44,12 +45,11 @@ function usedImages(topology: Topology): readonly FactRef[] {
   return wanted ? [askUsed(wanted)] : []
 }
 
-/** What runs as a balancer now, and whom it knows. */
 function balancers(topology: Topology): readonly FactRef[] {
   const { loadBalancer: spec } = topology
   if (!spec) return []
   if (spec.kind === 'external')
     return (['dtr', 'registry'] as const).flatMap(name => (spec[name] ? [askMembers(spec, name)] : []))
-  const own = products.find(({ name }) => name === 'loadBalancer')
-  return [...spec.hosts.map(host => askBalancer(spec.kind, host)), ...(own?.asks(topology) ?? [])]
+  const balancerProduct = products.find(({ name }) => name === 'loadBalancer')
+  return [...spec.hosts.map(host => askBalancer(spec.kind, host)), ...(balancerProduct?.asks(topology) ?? [])]
 }

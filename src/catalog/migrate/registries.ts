@@ -4,12 +4,11 @@ import type { Wanted } from '../dtr/questions.ts'
 import { endpoint } from '../loadBalancer/pools.ts'
 import { testerOf } from '../registry/facts.ts'
 
-/** Repository of the test images that members of the open registry push for themselves. */
 export const CHECKS = 'runbook/check'
 
 /**
- * DTR as images are copied from it and to it: by its replicas' own addresses, since its name may lead elsewhere.
- * @param donor says who signs its certificate, where the playbook does not
+ * Describes DTR for an image copy. Uses the replicas' addresses, since the public name may lead elsewhere.
+ * @param donor the replica that provides the CA certificate if the playbook has none
  */
 export function dtrImages({ topology, ucp, dtr }: Wanted, donor: ReplicaSpec): ImageRegistry {
   const { adminUsername: username, adminPassword: password } = ucp
@@ -21,12 +20,12 @@ export function dtrImages({ topology, ucp, dtr }: Wanted, donor: ReplicaSpec): I
       pick: 'pem',
     },
     login: { username, password },
-    // Its catalog answers administrators only, and knows nothing of a repository that nobody has pushed to.
+    // The standard catalog is for administrators only and omits empty repositories, so use DTR's API.
     repositories: '/api/v0/repositories',
   }
 }
 
-/** The open registry, by its members' own addresses. Each user has all rights. */
+/** Describes the open registry for an image copy. Any user will do, since all users have full access. */
 export function openImages(topology: Topology, spec: RegistrySpec): ImageRegistry {
   const login = testerOf(spec)
   return {
@@ -37,7 +36,7 @@ export function openImages(topology: Topology, spec: RegistrySpec): ImageRegistr
   }
 }
 
-/** Where the members of the open registry answer, as a balancer of another playbook is told of them. */
+/** Maps each member of the open registry to its address and port, for DTR's load balancer. */
 export function servedBy(
   topology: Topology,
   { hosts, port }: RegistrySpec,

@@ -11,7 +11,7 @@ import { askNode, askPing } from '../ucp/facts.ts'
 import { nodes, standing, unsureOf } from './plays.ts'
 import { askNodes, askSwarm, services } from '../docker/swarmFacts.ts'
 
-/** What decides how things are taken away, and whether they are ours. */
+/** Returns the facts that decide how to uninstall, and whether the hosts belong to this cluster. */
 export function questions(topology: Topology): readonly FactRef[] {
   const { ucp } = topology
   return [
@@ -24,26 +24,23 @@ export function questions(topology: Topology): readonly FactRef[] {
   ]
 }
 
-/**
- * Hosts of another swarm, and nodes of ours that the playbook does not name: neither may go along. And managers that could not be told of:
- * the uninstaller is left out only where none can run it. What others run on the swarm is named: it ends with it.
- */
+/** Reports foreign swarms, unlisted nodes, managers in an unknown state, and services that a reset would stop. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   const { ucp } = topology
   const spec = swarmIn(topology)
   if (!spec) return []
   const help =
     'name them in the playbook, those that are gone for good under absent.nodes; or take them out of the swarm first'
-  const unsure = ucp ? unsureOf(ucp, facts) : []
-  const through = standing(spec, facts)
+  const unknownManagers = ucp ? unsureOf(ucp, facts) : []
+  const manager = standing(spec, facts)
   const running = spec.managers.map(host => answerTo(ask(services, host), facts)).find(seen => seen) ?? []
   return settle(topology, pages, [
-    ...foreignSwarms(topology, spec, through, facts).map((finding): Finding =>
+    ...foreignSwarms(topology, spec, manager, facts).map((finding): Finding =>
       finding.code === 'RB0840' ? finding : { ...finding, code: 'RB0835', severity: 'error', help },
     ),
-    ...namesakes(topology, spec, through, facts),
+    ...namesakes(topology, spec, manager, facts),
     ...(running.length > 0 ? [tenants(running, sectionOf(topology))] : []),
-    ...unsure.map((host): Finding => ({
+    ...unknownManagers.map((host): Finding => ({
       code: 'RB0836',
       severity: 'error',
       message: `could not tell whether ${host} can run UCP's uninstaller, and no other manager can`,
@@ -54,7 +51,6 @@ export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   ])
 }
 
-/** So many are named. */
 const MOST_NAMES = 10
 
 function tenants(names: readonly string[], section: ReturnType<typeof sectionOf>): Finding {
@@ -64,6 +60,6 @@ function tenants(names: readonly string[], section: ReturnType<typeof sectionOf>
     severity: 'warning',
     message: `services run on this swarm${section === 'ucp' ? " that are not UCP's" : ''}, and end with it: ${names.slice(0, MOST_NAMES).join(', ')}${more}`,
     path: [section],
-    help: 'ask whose they are; their secrets, configs and networks go too',
+    help: 'check with the owners of these services; their secrets, configs and networks are deleted too',
   }
 }

@@ -7,7 +7,7 @@ import { swarmIn } from '../swarm/swarmIn.ts'
 import { findings, questions } from './findings.ts'
 import { addressQuestions, takeAddressAway, takeRegistryAway, takeSwarmAway, takeUcpAway } from './plays.ts'
 
-/** In this order: registries first, since DTR's bootstrapper and network are UCP's and the swarm's. Of the balancers only the address goes. */
+/** Removal order. Registries go first, because DTR needs UCP. Load balancers lose only their shared IP address. */
 const ways: readonly (readonly [string, Play])[] = [
   ['registry', removeMembers],
   ['dtr', takeRegistryAway],
@@ -16,16 +16,13 @@ const ways: readonly (readonly [string, Play])[] = [
   ['loadBalancer', takeAddressAway],
 ]
 
-/**
- * The products as they are taken away: compiled, surveyed and executed like any others. They have no quorums, since all of them are to
- * go, and no rules but that nothing of somebody else's goes with them.
- */
+/** The products for `reset`. They have no quorums, and their only checks protect resources of other clusters. */
 export const resetProducts: readonly Product[] = [
   ...ways.flatMap(([name, converge]) =>
-    products.filter(one => one.name === name).map(one => leaving(one, converge)),
+    products.filter(product => product.name === name).map(product => leaving(product, converge)),
   ),
-  // The others only lend their facts.
-  ...products.filter(one => !ways.some(([name]) => name === one.name)).map(idle),
+  // The remaining products only provide fact definitions.
+  ...products.filter(product => !ways.some(([name]) => name === product.name)).map(idle),
 ]
 
 function leaving(product: Product, converge: Play): Product {
@@ -40,7 +37,6 @@ function leaving(product: Product, converge: Play): Product {
   }
 }
 
-/** Whether a playbook has anything that `reset` takes away. */
 export function mayReset(topology: Topology): boolean {
   return topology.registry !== undefined || swarmIn(topology) !== undefined
 }

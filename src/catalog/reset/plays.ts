@@ -16,9 +16,9 @@ import { askNode } from '../ucp/facts.ts'
 
 const common = { ...plain, risk: 'irreversible' } as const
 
-/** Containers and volumes of every replica, off every host. What lies on shared storage stays there. */
+/** Removes DTR's containers and volumes from every host. Images on shared storage are kept. */
 export const takeRegistryAway: Play = ({ topology, after }) =>
-  // Without UCP there never was one.
+  // DTR cannot exist without UCP.
   (topology.ucp ? nodes(topology) : []).map((host): Step => ({
     ...common,
     id: `dtr.sweep@${host}`,
@@ -37,25 +37,25 @@ export const takeRegistryAway: Play = ({ topology, after }) =>
     takes: { p50Seconds: 20, p90Seconds: 120 },
   }))
 
-/** The vendor's own uninstaller, once, where a manager can still run it: it clears all nodes by services of the swarm. */
+/** Runs UCP's uninstaller on one manager, if any manager can still run it. The uninstaller cleans all nodes. */
 export const takeUcpAway: Play = ({ topology, facts, after }) => {
   const { ucp } = topology
-  const through = ucp && uninstaller(ucp, facts)
-  if (!ucp || !through) return []
+  const manager = ucp && uninstaller(ucp, facts)
+  if (!ucp || !manager) return []
   return [
     {
       ...common,
-      id: `ucp.uninstall@${through.host}`,
+      id: `ucp.uninstall@${manager.host}`,
       kind: 'ucp.uninstall',
-      title: `Uninstall UCP ${through.version} from all nodes`,
+      title: `Uninstall UCP ${manager.version} from all nodes`,
       section: 'UCP goes',
-      host: through.host,
+      host: manager.host,
       needs: after,
       requires: [
-        { fact: 'docker.swarm', host: through.host, is: { state: 'active', manager: true, quorum: true } },
+        { fact: 'docker.swarm', host: manager.host, is: { state: 'active', manager: true, quorum: true } },
         ...nodes(topology).map(host => ({ ...askReplica({ host }), is: null })),
       ],
-      run: [bootstrap(uninstallCommand(through.image, through.host))],
+      run: [bootstrap(uninstallCommand(manager.image, manager.host))],
       goal: nodes(topology).map((host): Check => ({ fact: 'ucp.node', host, is: null })),
       withinSeconds: 300,
       takes: { p50Seconds: 120, p90Seconds: 600 },
@@ -63,16 +63,15 @@ export const takeUcpAway: Play = ({ topology, facts, after }) => {
   ]
 }
 
-/** What decides whether balancers share an address, and who loses it last. */
 export function addressQuestions({ loadBalancer: spec }: Topology): readonly FactRef[] {
   return shares(spec) ? spec.hosts.map(askConfig) : []
 }
 
-/** The address that balancers share leads to nothing any more. They themselves stay. */
+/** Removes the shared IP address and leaves the load balancers installed. */
 export const takeAddressAway: Play = ({ topology: { loadBalancer: spec }, facts, after }) =>
   shares(spec) ? takeAway(sharing(spec.hosts, facts), after) : []
 
-/** Workers leave first, then managers one after another; each host is cleared of what UCP left there. */
+/** Makes the workers, then each manager, leave the swarm, and removes UCP's leftovers from each host. */
 export const takeSwarmAway: Play = ({ topology, facts, after }: Context) => {
   const { ucp } = topology
   const spec = swarmIn(topology)
@@ -82,14 +81,14 @@ export const takeSwarmAway: Play = ({ topology, facts, after }: Context) => {
   const requires = (host: HostName): readonly Check[] => (ucp ? [{ ...askReplica({ host }), is: null }] : [])
   const workers = spec.workers.map(host => leave(host, requires(host), after))
   let needs: readonly StepId[] = workers.length > 0 ? workers.map(step => step.id) : after
-  const leaders = managers.map(host => {
+  const managerSteps = managers.map(host => {
     const step = leave(host, requires(host), needs)
     needs = [step.id]
     return step
   })
-  if (!ucp) return [...workers, ...leaders]
+  if (!ucp) return [...workers, ...managerSteps]
   const uninstalls = uninstaller(ucp, facts)?.host
-  return [...workers, ...leaders].flatMap(step => [step, sweep(step.host, [step.id], uninstalls)])
+  return [...workers, ...managerSteps].flatMap(step => [step, sweep(step.host, [step.id], uninstalls)])
 }
 
 function leave(host: HostName, requires: readonly Check[], needs: readonly StepId[]): Step {
@@ -102,7 +101,7 @@ function leave(host: HostName, requires: readonly Check[], needs: readonly StepI
     host,
     needs,
     requires,
-    // A manager leaves only by force, and in the end there is nobody left to be told.
+    // Managers need --force to leave, and the last nodes have no manager left to notify.
     run: [{ exec: { argv: ['docker', 'swarm', 'leave', '--force'] }, timeoutSeconds: 120 }],
     goal: [{ fact: 'docker.swarm', host, is: { state: 'inactive' } }],
     withinSeconds: 60,
@@ -110,7 +109,7 @@ function leave(host: HostName, requires: readonly Check[], needs: readonly StepI
   }
 }
 
-/** @param uninstalls the manager whose run of the uninstaller may have cleared this host already: then there is nothing to do here */
+/** @param uninstalls the manager that runs UCP's uninstaller, which may already have cleaned this host */
 function sweep(host: HostName, needs: readonly StepId[], uninstalls: HostName | undefined): Step {
   const clear: Check = { fact: 'ucp.remains', host, is: { containers: 0, volumes: 0 } }
   return {
@@ -124,14 +123,14 @@ function sweep(host: HostName, needs: readonly StepId[], uninstalls: HostName | 
     requires: [{ fact: 'docker.swarm', host, is: { state: 'inactive' } }],
     run: [{ exec: { argv: ['sh', '-c', SWEEP, 'runbook-ucp-sweep'] }, timeoutSeconds: 300 }],
     goal: [clear],
-    // Nothing clears itself any more when this begins: one more look is all the time that is given to it.
+    // No cleanup is still running at this point, so a short wait is enough.
     withinSeconds: 5,
     takes: { p50Seconds: 10, p90Seconds: 60 },
     ...(uninstalls === undefined ? {} : { mayFollow: { checks: [clear], hosts: [uninstalls] } }),
   }
 }
 
-/** The manager that can run the uninstaller, with the image of the version that it carries; undefined: none is known to, so hosts are cleared one by one (see `unsureOf`). */
+/** Returns a manager known to be able to run UCP's uninstaller, with the image of its UCP version. */
 function uninstaller(
   ucp: UcpSpec,
   facts: Facts,
@@ -143,24 +142,23 @@ function uninstaller(
   return { host, version, image: `${image.split('/').slice(0, -1).join('/')}/ucp:${version}` }
 }
 
-/** Managers of which nobody can say whether they could run the uninstaller. None where one of them is known to, and none that is known not to. */
+/** Returns the managers whose ability to run the uninstaller is unknown; none if some manager can run it. */
 export function unsureOf(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   if (uninstaller(ucp, facts) !== undefined) return []
   return ucp.managers.filter(host => {
-    const leads = swarmSays(facts, host, 'quorum')
-    return leads === undefined || (leads && answerTo(askNode(host), facts) === undefined)
+    const hasQuorum = swarmSays(facts, host, 'quorum')
+    return hasQuorum === undefined || (hasQuorum && answerTo(askNode(host), facts) === undefined)
   })
 }
 
-/** Every host that may carry a part of it. */
 export function nodes(topology: Topology): readonly HostName[] {
   const spec = swarmIn(topology)
   return spec ? [...new Set([...spec.managers, ...spec.workers])] : []
 }
 
-/** The manager to work through, as long as one is in the swarm: those that have left already are no help. */
+/** Picks a manager that is still in the swarm, if any. */
 export function standing(spec: ClusterSpec, facts: Facts): HostName {
-  const through = founder(spec, facts)
-  if (swarmSays(facts, through, 'state') !== 'inactive') return through
-  return spec.managers.find(host => swarmSays(facts, host, 'state') === 'active') ?? through
+  const manager = founder(spec, facts)
+  if (swarmSays(facts, manager, 'state') !== 'inactive') return manager
+  return spec.managers.find(host => swarmSays(facts, host, 'state') === 'active') ?? manager
 }

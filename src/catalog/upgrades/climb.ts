@@ -13,23 +13,23 @@ import { usedHosts } from '../usedHosts.ts'
 import { isPlain, type Move, type UpgradeOrder, upgradeOrder, type Ways } from './order.ts'
 import type { Station } from './rules.ts'
 
-/**
- * An upgrade during which engine, UCP and registry take turns, since no version of one goes with all that the others pass. Where each can be
- * done in one go there is none, and the products upgrade themselves, one after another.
- */
+/** An upgrade that alternates between engine, UCP and DTR to keep their versions compatible at every stage. */
 export interface Climb {
   readonly moves: readonly Move[]
-  /** What will be seen when it is done. */
+  /** The facts expected after the upgrade. */
   readonly facts: Facts
 }
 
 export function climbOf(topology: Topology, facts: Facts): Climb | undefined {
   const order = orderOf(topology, facts)
   if (order?.kind !== 'moves' || isPlain(order.moves)) return undefined
-  return { moves: order.moves, facts: order.moves.reduce((seen, move) => after(topology, seen, move), facts) }
+  return {
+    moves: order.moves,
+    facts: order.moves.reduce((predicted, move) => after(topology, predicted, move), facts),
+  }
 }
 
-/** In which order what runs comes to what the playbook wants; undefined where no UCP runs, or a product has no way there at all. */
+/** Returns the order of upgrades to the playbook's versions; undefined if UCP is not running or no path exists. */
 export function orderOf(topology: Topology, facts: Facts): UpgradeOrder | undefined {
   const { ucp, docker } = topology
   const nodes = [...(ucp?.managers ?? []), ...(ucp?.workers ?? [])]
@@ -49,58 +49,63 @@ export function orderOf(topology: Topology, facts: Facts): UpgradeOrder | undefi
       ? dtrPath(registry.version, wanted.dtr.version, registry.newest)
       : ({ kind: 'hops', versions: [] } as const)
   if (engine === undefined || ucpWay.kind !== 'hops' || dtrWay.kind !== 'hops') return undefined
-  const now: Station = {
+  const current: Station = {
     engine,
     ucp: from,
     ...(registry?.version !== undefined && { dtr: registry.version }),
   }
-  const rises = docker.install !== undefined && outdated(topology, facts).length > 0
-  const through = (docker.through ?? []).map(one => one.version)
+  const upgradesEngine = docker.install !== undefined && outdated(topology, facts).length > 0
+  const through = (docker.through ?? []).map(stopover => stopover.version)
   const ways: Ways = {
-    engine: rises ? [...through.filter(version => compareVersions(version, engine) > 0), docker.version] : [],
+    engine: upgradesEngine
+      ? [...through.filter(version => compareVersions(version, engine) > 0), docker.version]
+      : [],
     ucp: ucpWay.versions,
     dtr: dtrWay.versions,
   }
-  return upgradeOrder(now, ways)
+  return upgradeOrder(current, ways)
 }
 
-/** '20.10.24' of '20.10.24+dfsg1'. */
+/** Strips the build suffix, such as '+dfsg1' in '20.10.24+dfsg1'. */
 function plainEngine(version: string): string {
   return version.replace(/[+~-].*$/, '')
 }
 
-/** What will be seen once a move is done: nothing but versions. */
+/** Returns the facts with the versions that are expected after one upgrade. */
 export function after(topology: Topology, facts: Facts, { part, to }: Move): Facts {
-  const seen = new Map<string, Json>(facts)
-  const put = (
+  const predicted = new Map<string, Json>(facts)
+  const updateFact = (
     question: Parameters<typeof factKey>[0],
     make: (answer: { readonly [key: string]: Json }) => Json,
   ) => {
     const answer = facts.get(factKey(question))
     if (answer !== null && typeof answer === 'object' && !Array.isArray(answer))
-      seen.set(factKey(question), make(answer as { readonly [key: string]: Json }))
+      predicted.set(factKey(question), make(answer as { readonly [key: string]: Json }))
   }
   if (part === 'engine')
     for (const host of topology.docker.hosts)
-      put(askEngine(topology, host), answer => ({
+      updateFact(askEngine(topology, host), answer => ({
         ...answer,
         version: to,
         asWanted: coversVersion(topology.docker.version, to),
       }))
   if (part === 'ucp')
     for (const host of [...(topology.ucp?.managers ?? []), ...(topology.ucp?.workers ?? [])])
-      put(askNode(host), answer => ({ ...answer, version: to }))
+      updateFact(askNode(host), answer => ({ ...answer, version: to }))
   if (part === 'dtr')
     for (const host of usedHosts(topology))
-      put(askReplica({ host }), replicas =>
+      updateFact(askReplica({ host }), replicas =>
         Object.fromEntries(
-          Object.entries(replicas).map(([id, one]) => [
+          Object.entries(replicas).map(([id, replica]) => [
             id,
-            typeof one === 'object' && one !== null && 'version' in one && one['version'] !== ''
-              ? { ...one, version: to }
-              : one,
+            typeof replica === 'object' &&
+            replica !== null &&
+            'version' in replica &&
+            replica['version'] !== ''
+              ? { ...replica, version: to }
+              : replica,
           ]),
         ),
       )
-  return seen
+  return predicted
 }

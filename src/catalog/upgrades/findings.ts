@@ -9,14 +9,14 @@ import { askPing, versionOn } from '../ucp/facts.ts'
 import { climbOf, orderOf } from './climb.ts'
 import { saying } from './rules.ts'
 
-/** Codes of upgrades in which engine, UCP and registry take turns. */
+/** Help pages for upgrades that alternate between engine, UCP and DTR. */
 export const pages: readonly RulePage[] = [
   {
     code: 'RB0815',
     title: 'No allowed order of upgrades leads to these versions',
     severity: 'error',
     acceptable: true,
-    why: 'Engine, UCP and DTR are upgraded in turns, so that only versions run side by side that their manuals name together. Here each next upgrade would break a rule, which the message names.',
+    why: 'Engine, UCP and DTR are upgraded in turns, so that their versions stay compatible at every stage. Here every possible next upgrade would break a compatibility rule, which the message names.',
     fix: 'Often an engine between the old and the new one is missing: write it in docker.upgrade.through. If you accept the finding, all engines are upgraded first, then UCP, then DTR.',
     sources: [
       'https://docs.mirantis.com/mke4/3.9/release-notes/3-9-7/',
@@ -25,10 +25,10 @@ export const pages: readonly RulePage[] = [
   },
   {
     code: 'RB0814',
-    title: 'The cluster is not well enough for an upgrade in turns',
+    title: 'The cluster is not healthy enough for a multi-stage upgrade',
     severity: 'error',
-    why: 'Engine, UCP and DTR are upgraded in turns here, each several times or between the others. The first of them wants every manager and every replica healthy, and what is broken is mended with the versions that run.',
-    fix: 'Write the versions that run now, and apply: this mends what the message names. Then write the new versions again.',
+    why: 'This upgrade alternates between Docker Engine, UCP and DTR. Every manager and replica must be healthy before it starts, and repairs must use the running versions.',
+    fix: 'Set the playbook to the running versions and run `runbook apply` to repair the cluster. Then set the new versions again.',
     sources: ['https://github.com/docker/docs/blob/master/ee/ucp/admin/install/upgrade.md'],
   },
   {
@@ -42,7 +42,6 @@ export const pages: readonly RulePage[] = [
   },
 ]
 
-/** Findings about the upgrades that lead from the running versions to the playbook's. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   return [...orderFindings(topology, facts), ...restartFindings(topology, facts)]
 }
@@ -62,7 +61,7 @@ function restartFindings({ ucp }: Topology, facts: Facts): readonly Finding[] {
   ]
 }
 
-/** Obstacles to an upgrade in turns; none if each product can be upgraded in one go. */
+/** Reports obstacles to an interleaved upgrade; none if each product can be upgraded in one go. */
 function orderFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const order = orderOf(topology, facts)
   if (order?.kind === 'blocked') {
@@ -76,45 +75,49 @@ function orderFindings(topology: Topology, facts: Facts): readonly Finding[] {
         path: ['ucp', 'version'],
         help: order.by.some(({ from, wants }) => [from[0], wants[0]].includes('engine'))
           ? 'name an engine that goes with both sides: docker.upgrade: {through: [{version: …, packages: […]}]}'
-          : 'upgrade in parts: write versions between those that run and these',
+          : 'upgrade in stages: first apply versions between the running ones and the target',
       },
     ]
   }
-  const ill = climbOf(topology, facts) ? unwell(topology, facts) : []
-  if (ill.length === 0) return []
+  const unhealthy = climbOf(topology, facts) ? unwell(topology, facts) : []
+  if (unhealthy.length === 0) return []
   return [
     {
       code: 'RB0814',
       severity: 'error',
-      message: `engine, UCP and DTR are upgraded in turns, which wants all of them well: ${ill.join(', ')}`,
+      message: `engine, UCP and DTR are upgraded in turns, which requires all of them to be healthy: ${unhealthy.join(', ')}`,
       path: ['ucp', 'version'],
-      help: 'write the versions that run now, apply, then write these again',
+      help: 'set the playbook to the running versions, apply it, then set the new versions again',
     },
   ]
 }
 
-/** Members of the playbook that are there and not well. One that an upgrade left half way is no reason: the next one ends that. */
+/** Lists unhealthy members. Products with mixed versions are ignored, because the next upgrade repairs them. */
 function unwell(topology: Topology, facts: Facts): readonly string[] {
   const { ucp } = topology
   if (!ucp) return []
-  const there = [...ucp.managers, ...ucp.workers].filter(host => versionOn(host, facts) !== undefined)
-  const off = [...ucp.managers, ...ucp.workers].filter(
+  const installed = [...ucp.managers, ...ucp.workers].filter(host => versionOn(host, facts) !== undefined)
+  const stopped = [...ucp.managers, ...ucp.workers].filter(
     host =>
       answerTo(askEngine(topology, host), facts)?.running === false || haltedAs(facts, host) !== undefined,
   )
-  const isMixed = new Set(there.map(host => versionOn(host, facts))).size > 1
-  const sick = ucp.managers.filter(
-    host => there.includes(host) && answerTo(askPing(ucp, host), facts)?.healthy === false,
+  const isMixed = new Set(installed.map(host => versionOn(host, facts))).size > 1
+  const unhealthyManagers = ucp.managers.filter(
+    host => installed.includes(host) && answerTo(askPing(ucp, host), facts)?.healthy === false,
   )
   const wanted = wantedOf(topology)
   const census = wanted && membersOf(wanted, facts)
   return [
-    ...off.map(host => `the engine of ${host} takes no part`),
-    ...(isMixed ? [] : sick.filter(host => !off.includes(host)).map(host => `UCP on ${host} is not healthy`)),
+    ...stopped.map(host => `the engine of ${host} takes no part`),
+    ...(isMixed
+      ? []
+      : unhealthyManagers
+          .filter(host => !stopped.includes(host))
+          .map(host => `UCP on ${host} is not healthy`)),
     ...(census === undefined || census.mixed
       ? []
       : census.members
-          .filter(one => one.state !== 'healthy')
-          .map(one => `replica ${one.id} is ${one.state}`)),
+          .filter(member => member.state !== 'healthy')
+          .map(member => `replica ${member.id} is ${member.state}`)),
   ]
 }

@@ -1,16 +1,15 @@
 import { components } from '../../plan/version.ts'
 
-/** What an upgrade changes, in the order of the manual. */
 export type Part = 'engine' | 'ucp' | 'dtr'
 
-/** Versions that run side by side at one moment. One may be given in part: '25.0' is any 25.0.x. */
+/** The versions that run together at one time. A partial version such as '25.0' means any 25.0.x. */
 export interface Station {
   readonly engine: string
   readonly ucp: string
   readonly dtr?: string
 }
 
-/** From a version of one part on, another part must have at least some version. */
+/** A compatibility rule: from a given version on, one component requires a minimum version of another. */
 export interface Rule {
   readonly from: readonly [Part, string]
   readonly wants: readonly [Part, string]
@@ -27,8 +26,8 @@ const MSR_29 = 'https://docs.mirantis.com/msr/2.9/ops/upgrade.html'
 const MSR_210 = 'https://docs.mirantis.com/msr/2.10/compat-matrix/msr-compatibility-matrix/'
 
 /**
- * Who needs whom. Where no page names the oldest partner, it is the one of the release before: engine, UCP and DTR are upgraded in
- * this order, so each of them meets the old version of the next.
+ * Minimum versions between components. Where the vendor names none, the previous release is assumed: engine, UCP and
+ * DTR are upgraded in this order, so each must work with the old version of the next.
  */
 export const rules: readonly Rule[] = [
   { from: ['ucp', '3.0'], wants: ['engine', '17.06.2'], source: DOCKER_LEAST },
@@ -52,22 +51,24 @@ export const rules: readonly Rule[] = [
   { from: ['dtr', '2.10'], wants: ['engine', '23'], source: MSR_210 },
 ]
 
-/** The rules that do not hold where these run side by side. */
+/** Returns the compatibility rules that a combination of versions violates. */
 export function brokenAt(station: Station): readonly Rule[] {
-  return rules.filter(({ from: [one, since], wants: [other, least] }) => {
-    const [own, partner] = [station[one], station[other]]
-    return own !== undefined && partner !== undefined && !isBelow(own, since) && isBelow(partner, least)
+  return rules.filter(({ from: [component, since], wants: [other, minimum] }) => {
+    const [actual, partner] = [station[component], station[other]]
+    return (
+      actual !== undefined && partner !== undefined && !isBelow(actual, since) && isBelow(partner, minimum)
+    )
   })
 }
 
-/** As far as both say anything: '25.0' may be 25.0.12, and '25.0.3' is below it. */
-function isBelow(version: string, least: string): boolean {
-  const [own, wanted] = [parsed(version), parsed(least)]
-  const i = own.findIndex((component, at) => component !== (wanted[at] ?? component))
-  return i >= 0 && (own[i] ?? 0) < (wanted[i] ?? 0)
+/** Compares only the components that both versions have: '25.0' is not below '25.0.12', but '25.0.3' is. */
+function isBelow(version: string, minimum: string): boolean {
+  const [actual, wanted] = [parsed(version), parsed(minimum)]
+  const i = actual.findIndex((component, at) => component !== (wanted[at] ?? component))
+  return i >= 0 && (actual[i] ?? 0) < (wanted[i] ?? 0)
 }
 
-/** The same few versions are compared again and again while an order is looked for. */
+/** Cache of parsed versions; the search for an upgrade order compares the same versions many times. */
 const known = new Map<string, readonly number[]>()
 
 function parsed(version: string): readonly number[] {
@@ -78,7 +79,7 @@ function parsed(version: string): readonly number[] {
 
 const names: { readonly [part in Part]: string } = { engine: 'Docker Engine', ucp: 'UCP', dtr: 'DTR' }
 
-/** 'UCP 3.9 wants Docker Engine 25.0.12 or later'. */
-export function saying({ from: [one, since], wants: [other, least] }: Rule): string {
-  return `${names[one]} ${since} wants ${names[other]} ${least} or later`
+/** Formats a rule, such as 'UCP 3.9 wants Docker Engine 25.0.12 or later'. */
+export function saying({ from: [component, since], wants: [other, minimum] }: Rule): string {
+  return `${names[component]} ${since} wants ${names[other]} ${minimum} or later`
 }

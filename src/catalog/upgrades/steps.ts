@@ -18,11 +18,11 @@ import { upgrade as upgradeUcp } from '../ucp/plays/upgrade.ts'
 import { after as afterMove, type Climb } from './climb.ts'
 import type { Move } from './order.ts'
 
-/** The steps of an upgrade by turns. Each is the one that its product has for it, made from what is there when its turn comes. */
+/** Builds the steps of an interleaved upgrade. Each stage is planned from the facts expected at its start. */
 export function climbSteps(
   topology: Topology,
   { moves }: Climb,
-  given: Facts,
+  initialFacts: Facts,
   after: readonly StepId[],
 ): readonly Step[] {
   const steps: Step[] = []
@@ -31,28 +31,28 @@ export function climbSteps(
     return last ? [last.id] : after
   }
   const { ucp } = topology
-  if (ucp) steps.push(...trustOffSteps(ucp, founder(ucp, given), given, after))
-  let facts = given
+  if (ucp) steps.push(...trustOffSteps(ucp, founder(ucp, initialFacts), initialFacts, after))
+  let facts = initialFacts
   moves.forEach((move, i) => {
     const beside = {
-      before: moves.slice(0, i).filter(one => one.part === move.part).length,
-      after: moves.slice(i + 1).filter(one => one.part === move.part).length,
+      before: moves.slice(0, i).filter(other => other.part === move.part).length,
+      after: moves.slice(i + 1).filter(other => other.part === move.part).length,
     }
     if (move.part === 'engine') {
-      for (const one of engines(topology, facts, move, needs())) steps.push(one)
+      for (const step of engines(topology, facts, move, needs())) steps.push(step)
     } else {
       steps.push(...backup(topology, facts, moves.slice(0, i), move, needs()))
       steps.push(...(move.part === 'ucp' ? ucpHop : dtrHop)(topology, facts, move, needs(), beside))
     }
     facts = afterMove(topology, facts, move)
   })
-  // Under one heading they are read in the order in which they are done.
+  // A single section makes the plan show the steps in execution order.
   return steps.map(step => ({ ...step, section: 'Upgrade in turns' }))
 }
 
-/** One host after another. Who takes no part in the swarm is left alone, as in every upgrade. */
+/** Upgrades the engines one host at a time, skipping hosts whose swarm membership is halted. */
 function engines(topology: Topology, facts: Facts, { to }: Move, after: readonly StepId[]): readonly Step[] {
-  const stop = topology.docker.through?.find(one => one.version === to)
+  const stop = topology.docker.through?.find(stopover => stopover.version === to)
   let needs = after
   return outdated(topology, facts)
     .filter(host => haltedAs(facts, host) === undefined)
@@ -87,14 +87,11 @@ const dtrHop: Hop = (topology, facts, { to }, needs, beside) => {
   const wanted = topology.dtr && wantedOf({ ...topology, dtr: dtrAt(topology.dtr, to) })
   if (!wanted) return []
   const making = makings(wanted, facts)
-  const present = new Set(making.intent.census.members.map(one => one.id))
+  const present = new Set(making.intent.census.members.map(member => member.id))
   return upgradeDtr(making, needs, present, beside)
 }
 
-/**
- * A set of what runs, right before it is changed for good: no other version takes its archives back. Images stay where they are, since no
- * upgrade touches them. None where the playbook names no place for backups.
- */
+/** Backs up everything but images before each upgrade, because a backup only restores into its own version. */
 function backup(
   topology: Topology,
   facts: Facts,
@@ -115,16 +112,16 @@ function backup(
   const cluster = swarmSays(facts, founder(ucp, facts), 'clusterId') ?? ''
   const tag = digest([cluster, ...new Set(known)].sort()).slice(-8)
   const name = `before-${part}-${to}-${tag}`
-  const making = makingOf({ ...topology, backup: { ...spec, ...(images && { images }) } }, facts, name)
-  if (!making) return []
-  const isNew = done.some(one => one.part === 'engine')
-  const versions = { ...making.set.versions, ...(isNew && { engine: '' }) }
-  const set: Making['set'] = { ...making.set, versions }
-  const steps = createSteps({ ...making, set }, { playbook }, needs)
-  const own = new Map(steps.map(step => [step.id, `${step.id}:${to}`]))
+  const context = makingOf({ ...topology, backup: { ...spec, ...(images && { images }) } }, facts, name)
+  if (!context) return []
+  const engineWasUpgraded = done.some(move => move.part === 'engine')
+  const versions = { ...context.set.versions, ...(engineWasUpgraded && { engine: '' }) }
+  const set: Making['set'] = { ...context.set, versions }
+  const steps = createSteps({ ...context, set }, { playbook }, needs)
+  const uniqueIds = new Map(steps.map(step => [step.id, `${step.id}:${to}`]))
   return steps.map(step => ({
     ...step,
-    id: own.get(step.id) ?? step.id,
-    needs: step.needs.map(id => own.get(id) ?? id),
+    id: uniqueIds.get(step.id) ?? step.id,
+    needs: step.needs.map(id => uniqueIds.get(id) ?? id),
   }))
 }

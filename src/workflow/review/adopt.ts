@@ -27,70 +27,73 @@ import type { Io } from '../terminal/io.ts'
 import { fetchSecrets } from '../reach/secrets.ts'
 import { connectWorld } from '../reach/connect.ts'
 
-/** Where a cluster is found, and as whom. */
+/** The address and credentials from which an existing cluster is discovered. */
 export interface Seed {
   readonly address: string
   readonly ssh: SshDefaults
   readonly admin: Admin
-  /** The playbook's name; without it that of the last run the manager remembers. */
+  /** The playbook's name. Defaults to the name of the last run in the manager's audit log. */
   readonly name?: string
-  /** Hosts that are no nodes of the swarm: balancers, by name with their address. */
+  /** Load balancers outside the swarm, as a map from host name to address. */
   readonly balancers?: { readonly [name: HostName]: string }
-  /** The folder the playbook will be in: `file:` references are relative to it. */
+  /** The folder of the new playbook; `file:` references are relative to this folder. */
   readonly folder: string
   readonly head: readonly string[]
 }
 
-/** How a world is made for hosts: the real one, or the twin's. */
+/** Creates the connections to a set of real or simulated hosts. */
 export type MakeWorld = (
   topology: Pick<Topology, 'hosts' | 'ssh'>,
   secret: (reference: string) => string,
 ) => World
 
-/** Real hosts, to be looked at only. */
+/** Returns a factory for read-only connections to real hosts. */
 export function lookingAt(folder: string, io: Io): MakeWorld {
   return ({ hosts, ssh }, secret) => connectWorld({ hosts, ssh, folder, products, secret, may: 'look', io })
 }
 
 /**
- * Reads a cluster that runs, starting from one manager, and drafts the playbook that declares it. Nothing is changed: the sessions can only look.
- * @throws Quit when the manager cannot be asked, or is none
+ * Discovers a running cluster from one manager and drafts a playbook for it. Only reads from the hosts.
+ * @throws Quit if the host is unreachable or is not a manager
  */
-export async function adopt(seed: Seed, make: MakeWorld, io: Io): Promise<Draft> {
-  const login = await loginOf(seed, io)
+export async function adopt(options: Seed, createWorld: MakeWorld, io: Io): Promise<Draft> {
+  const login = await loginOf(options, io)
   await loadSettingsReader()
-  const only = hostsOf({ [seed.address]: { address: seed.address } }, seed.ssh)
-  const questions = [...firstQuestions(seed.address), ...registryQuestions(seed.address)]
-  const first = await ask(only, questions, make, login.secret, async sessions =>
-    rememberedName(await (await sessions.to(seed.address)).audit?.(LINES)),
+  const only = hostsOf({ [options.address]: { address: options.address } }, options.ssh)
+  const questions = [...firstQuestions(options.address), ...registryQuestions(options.address)]
+  const first = await ask(only, questions, createWorld, login.secret, async sessions =>
+    rememberedName(await (await sessions.to(options.address)).audit?.(LINES)),
   )
   const [unreachable] = Object.values(first.unreachable)
   if (unreachable !== undefined) throw new Quit('unreachable', unreachable.message, unreachable.help)
-  const nodes = nodesOf(seed.address, first.facts)
+  const nodes = nodesOf(options.address, first.facts)
   if (nodes === undefined) {
-    const hasRegistry = isMember(seed.address, first.facts)
-    if (hasRegistry === true) return adoptRegistry(seed, first, make, login.secret)
+    const hasRegistry = isMember(options.address, first.facts)
+    if (hasRegistry === true) return adoptRegistry(options, first, createWorld, login.secret)
     if (hasRegistry === undefined)
       throw new Quit(
         'refused',
-        `${seed.address} has a registry, and how it is set up could not be read`,
-        'its user has to read /etc/docker/registry/config.yml, which has to be YAML: --sudo nopasswd',
+        `${options.address} has a registry, and how it is set up could not be read`,
+        'the SSH user must be able to read /etc/docker/registry/config.yml (try --sudo nopasswd), and the file must be valid YAML',
       )
-    throw noManager(seed.address, first.facts)
+    throw noManager(options.address, first.facts)
   }
-  const own = memberOf(first.facts.get(factKey({ fact: 'docker.swarm', host: seed.address })), 'nodeId')
-  // The manager that was asked is reached as it was; the others by the addresses that it knows them by.
+  const ownNodeId = memberOf(
+    first.facts.get(factKey({ fact: 'docker.swarm', host: options.address })),
+    'nodeId',
+  )
+  // Keep the given address for the first manager; use the swarm's addresses for the other nodes.
   const reached = nodes
     .filter(node => node.os.toLowerCase() !== 'windows')
     .map((node): [HostName, HostSpec] => [
       node.hostname,
-      { address: node.id === own ? seed.address : (node.address ?? node.hostname) },
+      { address: node.id === ownNodeId ? options.address : (node.address ?? node.hostname) },
     ])
-  const balancers = Object.entries(seed.balancers ?? {})
-  const also = balancers.map(([name, address]): [HostName, HostSpec] => [name, { address }])
-  const all = hostsOf(Object.fromEntries([...reached, ...also]), seed.ssh)
+  const balancers = Object.entries(options.balancers ?? {})
+  const balancerHosts = balancers.map(([name, address]): [HostName, HostSpec] => [name, { address }])
+  const all = hostsOf(Object.fromEntries([...reached, ...balancerHosts]), options.ssh)
   const names = reached.map(([name]) => name)
-  const world = make(all, login.secret)
+  const world = createWorld(all, login.secret)
   const sessions = openSessions(all.hosts, world.connect)
   try {
     const seen = await observe(
@@ -99,58 +102,61 @@ export async function adopt(seed: Seed, make: MakeWorld, io: Io): Promise<Draft>
       sessions,
     )
     const asked = names.filter(name => !seen.unreachable.has(name))
-    const admin = login.why === undefined ? seed.admin : undefined
+    const admin = login.why === undefined ? options.admin : undefined
     const more = await observe(
       [...productQuestions(asked, seen.facts, admin), ...plainQuestions(asked, seen.facts)],
       world,
       sessions,
     )
     return draftOf({
-      ...nameOf(seed, first.extra),
-      ssh: seed.ssh,
+      ...nameOf(options, first.extra),
+      ssh: options.ssh,
       nodes,
-      balancers: seed.balancers ?? {},
+      balancers: options.balancers ?? {},
       unreachable: Object.fromEntries(
         [...seen.unreachable].map(([host, error]) => [host, clean(error.message)]),
       ),
-      admin: seed.admin,
+      admin: options.admin,
       ...(login.why !== undefined && { noLogin: login.why }),
       facts: new Map([...first.facts, ...seen.facts, ...more.facts]),
       publicRepository,
-      head: seed.head,
+      head: options.head,
     })
   } finally {
     await sessions.closeAll()
   }
 }
 
-/** An open registry, from one of its members and the balancers before it. */
+/** Drafts the playbook of an open registry from one member and its load balancers. */
 async function adoptRegistry(
-  seed: Seed,
+  options: Seed,
   first: First<string | undefined>,
-  make: MakeWorld,
+  createWorld: MakeWorld,
   secret: (reference: string) => string,
 ): Promise<Draft> {
-  const { address, balancers = {} } = seed
-  const also = Object.entries(balancers).map(([name, at]): [HostName, HostSpec] => [name, { address: at }])
+  const { address, balancers = {} } = options
+  const balancerHosts = Object.entries(balancers).map(([name, at]): [HostName, HostSpec] => [
+    name,
+    { address: at },
+  ])
   const asked = await ask(
-    hostsOf({ [address]: { address }, ...Object.fromEntries(also) }, seed.ssh),
+    hostsOf({ [address]: { address }, ...Object.fromEntries(balancerHosts) }, options.ssh),
     [...folderQuestions(address, first.facts), ...balancerQuestions(Object.keys(balancers))],
-    make,
+    createWorld,
     secret,
     () => Promise.resolve(undefined),
   )
   return registryDraft({
-    ...nameOf(seed, first.extra),
-    ssh: seed.ssh,
+    ...nameOf(options, first.extra),
+    ssh: options.ssh,
     address,
     balancers,
     facts: new Map([...first.facts, ...asked.facts]),
-    head: seed.head,
+    head: options.head,
   })
 }
 
-/** @param remembered the name under which runbook last worked on the host that was asked */
+/** @param remembered the playbook name in the host's audit log */
 function nameOf(
   { name, address }: Seed,
   remembered: string | undefined,
@@ -166,7 +172,7 @@ function nameOf(
 
 const LINES = 50
 
-/** The administrator's password is read when it is there; without it, what needs a login is left to the person. */
+/** Reads the administrator's password if available. Otherwise `why` explains why no login is possible. */
 async function loginOf(
   { admin, folder }: Seed,
   io: Io,
@@ -180,7 +186,7 @@ async function loginOf(
   }
 }
 
-/** With the defaults that a playbook would have. */
+/** Completes the hosts and SSH settings with the playbook defaults. */
 function hostsOf(
   hosts: { readonly [name: HostName]: HostSpec },
   ssh: SshDefaults,
@@ -198,21 +204,21 @@ interface First<T> {
 async function ask<T>(
   topology: Pick<Topology, 'hosts' | 'ssh'>,
   refs: readonly FactRef[],
-  make: MakeWorld,
+  createWorld: MakeWorld,
   secret: (reference: string) => string,
   extra: (sessions: Sessions) => Promise<T>,
 ): Promise<First<T>> {
-  const world = make(topology, secret)
+  const world = createWorld(topology, secret)
   const sessions = openSessions(topology.hosts, world.connect)
   try {
     const { facts, unreachable } = await observe(refs, world, sessions)
-    const told = [...unreachable].map(([host, error]): [string, { message: string; help: string }] => [
+    const failures = [...unreachable].map(([host, error]): [string, { message: string; help: string }] => [
       host,
       { message: clean(error.message), help: clean(error.help) },
     ])
     return {
       facts,
-      unreachable: Object.fromEntries(told),
+      unreachable: Object.fromEntries(failures),
       extra: unreachable.size > 0 ? undefined : await extra(sessions),
     }
   } finally {
@@ -220,7 +226,7 @@ async function ask<T>(
   }
 }
 
-/** The cluster's name on the newest line of a host's audit log that has one. */
+/** Returns the most recent cluster name in a host's audit log. */
 function rememberedName(log: string | undefined): string | undefined {
   const lines = (log ?? '').split('\n').reverse()
   for (const line of lines) {
@@ -231,20 +237,20 @@ function rememberedName(log: string | undefined): string | undefined {
 }
 
 function noManager(address: string, facts: Facts): Quit {
-  const seen = facts.get(factKey({ fact: 'docker.swarm', host: address }))
-  if (memberOf(seen, 'manager') === true)
+  const swarm = facts.get(factKey({ fact: 'docker.swarm', host: address }))
+  if (memberOf(swarm, 'manager') === true)
     return new Quit(
       'refused',
-      `${address} is a manager, and its swarm has no leader: nobody can tell who belongs to it`,
+      `${address} is a manager, and its swarm has no leader: the list of nodes cannot be read`,
       'bring managers back first',
     )
-  const state = memberOf(seen, 'state')
-  const [back] = waysBack(facts, [address])
-  if (back !== undefined)
+  const state = memberOf(swarm, 'state')
+  const [advice] = waysBack(facts, [address])
+  if (advice !== undefined)
     return new Quit(
       'refused',
-      `the swarm on ${address} is ${state === 'locked' || state === 'pending' ? state : 'in error'}: it tells nobody who belongs to it`,
-      `${back}; or name another manager: --from ssh://USER@MANAGER`,
+      `the swarm on ${address} is ${state === 'locked' || state === 'pending' ? state : 'in error'}: the list of nodes cannot be read`,
+      `${advice}; or name another manager: --from ssh://USER@MANAGER`,
     )
   return new Quit(
     'usage',

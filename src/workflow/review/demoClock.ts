@@ -1,10 +1,6 @@
 import type { VirtualClock } from '../../twin/clock.ts'
 
-/**
- * Time for a demonstration: it passes only while somebody waits for it, and then `factor` times as fast as ours. So work
- * that takes us a moment (a handshake, a question) takes no pretended time, and clocks of hosts asked one after the
- * other do not seem to differ.
- */
+/** A demo clock that runs `factor` times faster than real time and stands still unless a sleep is pending. */
 export function demoClock(startMs: number, factor: number): VirtualClock {
   interface Sleeper {
     readonly atMs: number
@@ -12,26 +8,26 @@ export function demoClock(startMs: number, factor: number): VirtualClock {
   }
   const sleepers: Sleeper[] = []
   let baseMs = startMs
-  let bornMs = performance.now()
+  let realBaseMs = performance.now()
   let timer: NodeJS.Timeout | undefined
 
   const now = (): number => {
     const next = sleepers[0]
     return next === undefined
       ? baseMs
-      : Math.round(Math.min(next.atMs, baseMs + (performance.now() - bornMs) * factor))
+      : Math.round(Math.min(next.atMs, baseMs + (performance.now() - realBaseMs) * factor))
   }
-  const settle = (ms: number): void => {
+  const advanceTo = (ms: number): void => {
     baseMs = ms
-    bornMs = performance.now()
+    realBaseMs = performance.now()
     clearTimeout(timer)
     const next = sleepers[0]
-    if (next !== undefined) timer = setTimeout(ring, Math.max(0, next.atMs - baseMs) / factor)
+    if (next !== undefined) timer = setTimeout(wakeNext, Math.max(0, next.atMs - baseMs) / factor)
   }
-  const ring = (): void => {
+  const wakeNext = (): void => {
     const next = sleepers.shift()
     if (next === undefined) return
-    settle(next.atMs)
+    advanceTo(next.atMs)
     next.wake()
   }
   return {
@@ -41,7 +37,7 @@ export function demoClock(startMs: number, factor: number): VirtualClock {
         const nowMs = now()
         sleepers.push({ atMs: nowMs + Math.max(0, ms), wake: resolve })
         sleepers.sort((a, b) => a.atMs - b.atMs)
-        settle(nowMs)
+        advanceTo(nowMs)
       }),
   }
 }

@@ -4,16 +4,16 @@ import { type Paces, pacesOf, type Sample } from '../../plan/pace.ts'
 import { durations } from '../../run/durations.ts'
 import { keptRun, runIds } from '../runs/runFolder.ts'
 
-/** So many runs back are looked at; older ones were of another day. */
+/** Number of recent runs from which step durations are estimated. */
 const RUNS = 10
 
-/** A run that said more than this is not read for it: that would take longer than all the rest of a plan. */
+/** Larger journals are skipped, because reading them would take longer than planning. */
 const MOST_BYTES = 8 * 1024 * 1024
 
-/** So much tells enough: no run before it is read. */
+/** Older runs are ignored once this many journal bytes have been read. */
 const ENOUGH_BYTES = 512 * 1024
 
-/** How long steps took in the newest runs that are kept in this folder. A run that cannot be read says nothing, and stops nobody. */
+/** Returns the step durations of the most recent stored runs. Unreadable runs are skipped. */
 export function keptDurations(runsDir: string): Paces {
   const samples: Sample[] = []
   let bytes = 0
@@ -22,7 +22,7 @@ export function keptDurations(runsDir: string): Paces {
     try {
       const journal = join(runsDir, id, 'journal.jsonl')
       const { size } = statSync(journal)
-      // Where nothing was changed there is nothing to learn, and reading such a run whole takes longer than most plans.
+      // Skip runs that changed nothing: they have no useful durations and are slow to parse.
       if (size > MOST_BYTES || !readFileSync(journal).includes('"how":"changed"')) continue
       const { plan, past } = keptRun(runsDir, id)
       samples.push(...durations(plan, past.events))

@@ -4,41 +4,40 @@ import type { Estate, Model } from '../../twin/estate.ts'
 import type { Line } from '../../hosts/session.ts'
 import type { Exit } from '../../plan/fact.ts'
 
-/** Commands of the person's own that no model knows, and how pretended hosts answer them. */
+/** The simulation of the playbook's custom commands that no product model covers. */
 export interface OwnCommands {
-  /** Steps whose commands are taken to do what the step says. */
+  /** Ids of the steps whose commands are assumed to succeed. */
   readonly taken: readonly string[]
-  /** To be asked before the models of products. */
+  /** This model must be consulted before the product models. */
   readonly model: Model
 }
 
 const done: Exit = { code: 0, stdout: '', stderr: '' }
 const notYet: Exit = { code: 1, stdout: '', stderr: 'not yet, on pretended hosts' }
 
-/**
- * A playbook may run anything, and nobody has a model of everything: what no model knows is taken to end well, and its own goal to
- * hold from then on. A command that a model knows may have a goal that none does: that holds once the command ended well. Pure but for
- * the estate it is asked about.
- */
+/** Simulates custom commands: unknown commands succeed, and unknown goals are met once their command succeeds. */
 export function ownCommands(plan: Plan, models: readonly Model[], estate: Estate): OwnCommands {
   const taken: string[] = []
   const runs = new Map<string, { readonly step: Step; readonly isModelled: boolean }>()
-  const looks = new Map<string, { readonly step: Step; readonly exit: number; readonly output: string }>()
+  const goalChecks = new Map<
+    string,
+    { readonly step: Step; readonly exit: number; readonly output: string }
+  >()
   const copy = structuredClone(estate)
   const isKnown = (host: string, argv: readonly string[]): boolean =>
     answerOf(models, { argv, env: {} }, host, copy) !== undefined
   for (const step of plan.steps) {
     if (step.kind !== 'step.command') continue
     const isModelled = argumentsOf(step).every(argv => isKnown(step.host, argv))
-    const asked = step.goal.flatMap(({ host, args, is }) => {
+    const unmodelledGoals = step.goal.flatMap(({ host, args, is }) => {
       const [words, exit, output] = [member(args, 'argv'), member(is, 'exit'), member(is, 'output')]
       if (!isWords(words) || typeof exit !== 'number' || (isModelled && isKnown(host, words))) return []
       return [{ key: keyOf(host, words), exit, output: typeof output === 'string' ? output : '' }]
     })
-    if (isModelled && asked.length === 0) continue
+    if (isModelled && unmodelledGoals.length === 0) continue
     taken.push(step.id)
     for (const argv of argumentsOf(step)) runs.set(keyOf(step.host, argv), { step, isModelled })
-    for (const { key, exit, output } of asked) looks.set(key, { step, exit, output })
+    for (const { key, exit, output } of unmodelledGoals) goalChecks.set(key, { step, exit, output })
   }
   return {
     taken,
@@ -47,13 +46,13 @@ export function ownCommands(plan: Plan, models: readonly Model[], estate: Estate
       const run = runs.get(key)
       if (run?.isModelled) {
         const answer = answerOf(models, line, host, now)
-        const marked = (exit: Exit, then: Estate): Exit => {
+        const markDone = (exit: Exit, then: Estate): Exit => {
           if (exit.code === 0) then.shared[`own ${run.step.id}`] = true
           return exit
         }
         if (answer === undefined) return undefined
-        if (!('finish' in answer)) return marked(answer, now)
-        return { ...answer, finish: then => marked(answer.finish(then), then) }
+        if (!('finish' in answer)) return markDone(answer, now)
+        return { ...answer, finish: then => markDone(answer.finish(then), then) }
       }
       if (run !== undefined) {
         now.shared[`own ${run.step.id}`] = true
@@ -64,16 +63,15 @@ export function ownCommands(plan: Plan, models: readonly Model[], estate: Estate
         }
         return done
       }
-      const look = looks.get(key)
-      if (look === undefined) return undefined
-      return now.shared[`own ${look.step.id}`] === true
-        ? { ...done, code: look.exit, stdout: look.output }
+      const goalCheck = goalChecks.get(key)
+      if (goalCheck === undefined) return undefined
+      return now.shared[`own ${goalCheck.step.id}`] === true
+        ? { ...done, code: goalCheck.exit, stdout: goalCheck.output }
         : notYet
     },
   }
 }
 
-/** What the first model that knows a command answers. */
 function answerOf(models: readonly Model[], line: Line, host: string, estate: Estate): ReturnType<Model> {
   for (const model of models) {
     const answer = model(line, host, estate)

@@ -25,12 +25,12 @@ import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { packageVersion } from '../terminal/package.ts'
 
-/** Puts together what is saved of a plan: it is all that any form of it is drawn from. */
+/** Builds the saved form of a plan, from which every output format is rendered. */
 export function toSave(
   playbook: ValidPlaybook,
-  seen: Survey,
+  survey: Survey,
   level: Level,
-  more: {
+  extras: {
     readonly present?: SavedPlan['present']
     readonly at?: string
     readonly hostKeys?: { readonly [host: string]: string }
@@ -45,31 +45,30 @@ export function toSave(
   })
   return savedPlan({
     tool: packageVersion(),
-    plan: seen.plan,
+    plan: survey.plan,
     playbook: playbook.file,
     level,
     ...(playbook.topology.prune === true && { prune: true as const }),
     ...(playbook.topology.mayFail !== undefined && { mayFail: playbook.topology.mayFail }),
     ...(playbook.set.length > 0 && { set: playbook.set }),
-    facts: stableFacts(products, seen.facts),
-    findings: playbook.place(seen.findings),
+    facts: stableFacts(products, survey.facts),
+    findings: playbook.place(survey.findings),
     places: Object.fromEntries(places),
-    present: more.present ?? {},
-    ...(more.hostKeys !== undefined && { hostKeys: more.hostKeys }),
-    ...(Object.keys(more.paces ?? {}).length > 0 && { paces: more.paces ?? {} }),
-    ...(more.at !== undefined && { seen: { at: more.at } }),
-    ...(more.after !== undefined && { after: more.after }),
-    ...(more.rehearsed !== undefined && { rehearsed: more.rehearsed }),
+    present: extras.present ?? {},
+    ...(extras.hostKeys !== undefined && { hostKeys: extras.hostKeys }),
+    ...(Object.keys(extras.paces ?? {}).length > 0 && { paces: extras.paces ?? {} }),
+    ...(extras.at !== undefined && { seen: { at: extras.at } }),
+    ...(extras.after !== undefined && { after: extras.after }),
+    ...(extras.rehearsed !== undefined && { rehearsed: extras.rehearsed }),
   })
 }
 
 const reports = new WeakMap<SavedPlan, PlanReport>()
 
-/** All that is said about a saved plan, computed from it. */
 export function reportOfSaved(saved: SavedPlan): PlanReport {
-  const known = reports.get(saved) ?? makeReport(saved)
-  reports.set(saved, known)
-  return known
+  const report = reports.get(saved) ?? makeReport(saved)
+  reports.set(saved, report)
+  return report
 }
 
 function makeReport(saved: SavedPlan): PlanReport {
@@ -89,13 +88,12 @@ function makeReport(saved: SavedPlan): PlanReport {
   }
 }
 
-/** A plan in one of its forms. What is not asked for is not loaded. */
 export async function render(
   saved: SavedPlan,
   format: PlanFormat,
   paint: Paint,
-  /** Name of the saved file, where there is one. */
-  named?: string,
+  /** Name of the saved plan file, if any. */
+  savedFileName?: string,
 ): Promise<string> {
   const report = reportOfSaved(saved)
   const origin = { playbook: saved.playbook, places: saved.places, tool: saved.tool }
@@ -108,7 +106,7 @@ export async function render(
       return (await import('../../views/markdown.ts')).planMarkdown(report, {
         degree: 0,
         playbook: saved.playbook,
-        ...(named !== undefined && { saved: named }),
+        ...(savedFileName !== undefined && { saved: savedFileName }),
       })
     case 'html':
       return (await import('../../views/html.ts')).planHtml(report, saved.playbook)
@@ -125,7 +123,7 @@ export async function render(
   }
 }
 
-/** A file's content when it says that it is a saved plan; undefined for anything else, a playbook above all. */
+/** Returns the file's text if the file is a saved plan, otherwise undefined. */
 export function savedText(path: string): string | undefined {
   let text: string
   try {
@@ -150,7 +148,7 @@ export function readSaved(file: string, io: Io): SavedPlan {
     throw new Quit(
       'usage',
       `the saved plan cannot be read: ${(error as Error).message}`,
-      'runbook plan FILE -o PLAN writes one',
+      'create a saved plan with: runbook plan FILE -o PLAN',
     )
   }
   try {
@@ -169,12 +167,12 @@ export function save(file: string, text: string, io: Io): void {
     throw new Quit(
       'usage',
       `${file} cannot be written: ${(error as Error).message}`,
-      'name a file in a folder that you may write to',
+      'choose a path in a folder that you can write to',
     )
   }
 }
 
-/** As `save`, for JSON of ours. @throws Quit also where something else lies, as the playbook that it is made of */
+/** Writes a plan or snapshot. @throws Quit instead of overwriting a non-JSON file, such as the playbook */
 export function saveDocument(file: string, text: string, io: Io): void {
   const path = resolve(io.cwd, file)
   if (!/^(\{|$)/.test(startOf(path)))
@@ -190,7 +188,7 @@ function startOf(path: string): string {
   try {
     return statSync(path).isFile() ? decodeText(readFileSync(path)).slice(0, 1) : ''
   } catch {
-    // It is not there, or nobody may look: writing tells whether it may be written.
+    // The file is missing or unreadable. The write that follows reports any real problem.
     return ''
   }
 }

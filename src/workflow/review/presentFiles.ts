@@ -18,21 +18,21 @@ interface Written {
   readonly isThere: boolean
   readonly isPrivate: boolean
   readonly after: string
-  /** Set for a file that a step copies from beside the playbook: its text is not in the plan, so the diff is saved. */
+  /** Set if the step copies a local file. The plan does not contain that text, so the diff is saved. */
   readonly copy?: { readonly step: StepId; readonly path: string }
 }
 
 /**
- * Asks for the text of the files that will be written, unless a secret is part of it: what is there now may be the secret of yesterday, which
- * no mask knows. Only for showing. What is known not to be there is not asked for.
+ * Reads the current content of the files that the plan will write, to show diffs. Skips files with secrets, because the
+ * old content may hold a previous secret that cannot be masked.
  */
 export async function presentFiles(
-  seen: Survey,
+  survey: Survey,
   world: World,
   sessions: Sessions,
 ): Promise<SavedPlan['present']> {
-  const outlooks = new Map(preview(seen.plan, seen.facts).map(outlook => [outlook.step, outlook.will]))
-  const files = seen.plan.steps
+  const outlooks = new Map(preview(survey.plan, survey.facts).map(outlook => [outlook.step, outlook.will]))
+  const files = survey.plan.steps
     .filter(step => outlooks.get(step.id) !== 'hold')
     .flatMap(step =>
       step.run.flatMap((op): Written[] => {
@@ -42,7 +42,7 @@ export async function presentFiles(
         const args = { path }
         const known = step.goal
           .filter(check => check.host === host && canonical(check.args ?? null) === canonical(args))
-          .map(check => seen.facts.get(factKey(check)))
+          .map(check => survey.facts.get(factKey(check)))
         const modes = [op.mode, ...known.map(fact => shown(member(fact, 'mode') ?? '0644'))]
         const copied =
           step.kind === 'step.file' && !modes.some(isPrivate) ? readCopied(op.content, world) : undefined
@@ -58,7 +58,7 @@ export async function presentFiles(
         ]
       }),
     )
-  const edits = seen.plan.steps.flatMap(step => {
+  const edits = survey.plan.steps.flatMap(step => {
     const check = outlooks.get(step.id) === 'hold' ? undefined : editedFile(step)
     if (check === undefined) return []
     const { host, args = null } = check
@@ -82,30 +82,32 @@ export async function presentFiles(
   )
   const diffs = edits.flatMap(({ step, path, before, after }): [string, string][] => {
     const old = facts.get(factKey(before))
-    const made = facts.get(factKey(after))
-    const [was, text] = [old === null ? null : member(old, 'text'), member(made, 'text')]
-    if ((was !== null && typeof was !== 'string') || typeof text !== 'string') return []
-    const hidden = (words: string): string => world.redact.text(words)
-    const isOwn = isPrivate(shown(member(made, 'mode')))
-    return [[step, editDiff(path, was === null ? null : hidden(was), hidden(text), isOwn)]]
+    const edited = facts.get(factKey(after))
+    const [oldText, text] = [old === null ? null : member(old, 'text'), member(edited, 'text')]
+    if ((oldText !== null && typeof oldText !== 'string') || typeof text !== 'string') return []
+    const redact = (words: string): string => world.redact.text(words)
+    const isOwnerOnly = isPrivate(shown(member(edited, 'mode')))
+    return [[step, editDiff(path, oldText === null ? null : redact(oldText), redact(text), isOwnerOnly)]]
   })
   return Object.fromEntries([
     ...diffs,
-    ...files.flatMap(({ ref, name, isThere, isPrivate: isOwn, after, copy }): [string, string | null][] => {
-      const answer = isThere ? facts.get(factKey(ref)) : null
-      const text = answer === null ? null : member(answer, 'text')
-      if (text !== null && typeof text !== 'string') return []
-      const before = text === null ? null : world.redact.text(text)
-      if (copy !== undefined)
-        return [[copy.step, editDiff(copy.path, before, world.redact.text(after), false)]]
-      return [[name, before === null ? null : maskedBefore(before, after, isOwn)]]
-    }),
+    ...files.flatMap(
+      ({ ref, name, isThere, isPrivate: isOwnerOnly, after, copy }): [string, string | null][] => {
+        const answer = isThere ? facts.get(factKey(ref)) : null
+        const text = answer === null ? null : member(answer, 'text')
+        if (text !== null && typeof text !== 'string') return []
+        const before = text === null ? null : world.redact.text(text)
+        if (copy !== undefined)
+          return [[copy.step, editDiff(copy.path, before, world.redact.text(after), false)]]
+        return [[name, before === null ? null : maskedBefore(before, after, isOwnerOnly)]]
+      },
+    ),
   ])
 }
 
 const MAX_DIFF_CHARACTERS = 64 * 1024
 
-/** Returns the text of a file from beside the playbook, unless it is too long or too binary for a diff. */
+/** Returns the text of a local file, unless it is binary or too long for a diff. */
 function readCopied(content: Value, world: World): string | undefined {
   if (typeof content !== 'object' || !('file' in content)) return undefined
   const text = world.file(content.file, content.sha256)

@@ -25,43 +25,43 @@ import { bareEstate } from '../../catalog/os/bareHost.ts'
 import { type Survey, survey } from '../reach/survey.ts'
 import { factsOf } from '../reach/connect.ts'
 
-/** The pretended hosts' day. Any fixed one, so that the same playbook gives the same plan and the same rehearsal. */
+/** The date on simulated hosts. It is fixed so that plans and rehearsals are reproducible. */
 const DAY_MS = Date.UTC(2026, 0, 1)
 const WIDTH = 10
 
-/** Pretended hosts, and what they are in words. */
+/** The state of simulated hosts, with a description of its origin. */
 export interface SimulatedHosts {
   readonly from: string
   readonly estate: Estate
-  /** Goals of the earlier playbook's steps that the simulation cannot show, and that are taken to hold. */
+  /** Goals of the earlier playbook that cannot be simulated and are assumed to be met. */
   readonly assumed?: readonly Check[]
 }
 
 export interface Draw {
-  /** At most so many failures; 0: all. */
+  /** Maximum number of failures to inject; 0 means all. */
   readonly most: number
-  /** Also so many pairs of them, the second in the resume after the first. */
+  /** Number of failure pairs to inject in addition; the second failure hits the resumed run. */
   readonly pairs?: number
   readonly seed: number
-  /** Called now and then with how many are through. */
-  readonly tell?: (through: number, of: number) => void
+  /** Progress callback, called with the number of finished cases and the total. */
+  readonly tell?: (finished: number, total: number) => void
 }
 
 const TELL_EVERY_MS = 10_000
 
-/** Says now and then how far a rehearsal is. */
+/** Returns a callback that prints the rehearsal's progress every ten seconds. */
 export function teller(io: Pick<Io, 'err'>): NonNullable<Draw['tell']> {
-  let toldMs = performance.now()
-  return (through, of) => {
-    if (performance.now() - toldMs < TELL_EVERY_MS) return
-    toldMs = performance.now()
-    io.err(`rehearsing: ${through} of ${of} failures\n`)
+  let lastPrintMs = performance.now()
+  return (finished, total) => {
+    if (performance.now() - lastPrintMs < TELL_EVERY_MS) return
+    lastPrintMs = performance.now()
+    io.err(`rehearsing: ${finished} of ${total} failures\n`)
   }
 }
 
 /**
- * Pretended hosts for a playbook: fresh from their installer, or as `after` leaves them. Needs no host and no secret.
- * @throws Quit when `after` cannot be applied even there
+ * Creates simulated hosts, either freshly installed or with the playbook `after` applied.
+ * @throws Quit if `after` cannot be applied to them
  */
 export async function simulatedHosts(
   playbook: ValidPlaybook,
@@ -76,8 +76,8 @@ export async function simulatedHosts(
 }
 
 /**
- * Applies the plan of an earlier playbook. That playbook is known to work on real hosts, so one of its own steps that fails here
- * needs something that is not simulated, such as a program or a port: the step is skipped and its goal assumed.
+ * Applies an earlier playbook to simulated hosts. That playbook works on real hosts, so a custom step that fails here
+ * needs something that is not simulated. Such a step is skipped and its goal is assumed to be met.
  */
 async function applyEarlier(
   playbook: ValidPlaybook,
@@ -94,7 +94,7 @@ async function applyEarlier(
     )
     const ended = await play({ ...plan, steps }, withOwn(plan, stageFor(playbook, estate)).stage, {})
     estate = ended.estate
-    // The next run has other job names.
+    // Clear finished jobs, because the next run uses different job names.
     for (const host of Object.values(estate.hosts)) host.jobs = {}
     if (ended.run.outcome === 'done')
       return {
@@ -121,7 +121,7 @@ async function applyEarlier(
   }
 }
 
-/** Returns the world in which planning reads a copy of simulated hosts. */
+/** Returns an environment that lets planning read a copy of the simulated hosts. */
 export function simulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
   const stage = stageFor(playbook, estate)
   const clock = virtualClock(estate.clockMs)
@@ -130,7 +130,7 @@ export function simulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
   return { ...stage, hosts: playbook.topology.hosts, connect, clock, ask, redact: createRedact() }
 }
 
-/** What planning would see of pretended hosts. Nothing on them is changed. */
+/** Gathers facts and plans against simulated hosts, without changing them. */
 export async function surveySimulated(playbook: ValidPlaybook, estate: Estate): Promise<Survey> {
   const { topology, without } = playbook
   const world = simulatedWorld(playbook, estate)
@@ -139,44 +139,44 @@ export async function surveySimulated(playbook: ValidPlaybook, estate: Estate): 
 }
 
 /**
- * Runs the playbook's plan on pretended hosts, once undisturbed, then once for each failure that is drawn.
- * @throws Quit when these hosts are not what the plan is for, or when even the undisturbed run does not get through
+ * Runs the plan on simulated hosts: once without failures, then once for each sampled failure.
+ * @throws Quit if the plan does not fit these hosts, or if the run without failures fails
  */
 export async function rehearsePlan(
   playbook: ValidPlaybook,
   planned: Survey & { readonly level: Level },
   { from, estate }: SimulatedHosts,
-  draw: Draw,
+  sampling: Draw,
 ): Promise<Rehearsed> {
   const { plan, facts } = await surveySimulated(playbook, estate)
   const { more, less } = unlike(plan, facts, planned)
-  // Offline, what is not known is taken as not there. The twin knows: where the playbook wants an engine that is there, it is.
+  // An offline plan assumes that nothing is installed, so it may have steps that the simulation can skip.
   const held = planned.level === 'offline' && more.length === 0 ? less.length : 0
   const other = held > 0 || more.length + less.length === 0 ? undefined : differenceWords(more, less)
   if (other !== undefined)
     throw new Quit(
       'refused',
       `this plan cannot be rehearsed from ${from}: there, ${other}`,
-      'name the playbook that these hosts were last made by: --after OLD.yml',
+      'name the playbook that was last applied to these hosts: --after OLD.yml',
     )
   const { stage, taken } = withOwn(plan, stageFor(playbook, estate))
   try {
-    const pairs = draw.pairs ?? 0
-    const isDrawn = drawFaults(draw.most === 0 ? undefined : draw.most, draw.seed)
-    let of = 0
-    let through = 0
+    const pairs = sampling.pairs ?? 0
+    const isDrawn = drawFaults(sampling.most === 0 ? undefined : sampling.most, sampling.seed)
+    let total = 0
+    let finished = 0
     const wanted = (fault: Fault, calls: number): boolean => {
       const faults = calls * faultKinds.length
-      of = (draw.most === 0 ? faults : Math.min(faults, draw.most)) + pairs
+      total = (sampling.most === 0 ? faults : Math.min(faults, sampling.most)) + pairs
       return isDrawn(fault, calls)
     }
-    const tell = (): void => draw.tell?.(++through, of)
+    const tell = (): void => sampling.tell?.(++finished, total)
     const result = await rehearse(plan, stage, wanted, tell)
     const { calls } = result
     const twice =
       pairs === 0
         ? undefined
-        : await playAll(plan, stage, all => pairCases(all, pairs, mulberry32(draw.seed)), tell)
+        : await playAll(plan, stage, all => pairCases(all, pairs, mulberry32(sampling.seed)), tell)
     const at = ({ at: call, kind }: Fault): string => `${kind} at call ${call + 1} of ${calls}`
     return {
       from,
@@ -186,54 +186,57 @@ export async function rehearsePlan(
       faults: calls * faultKinds.length,
       injected: result.cases,
       ...(twice && { pairs }),
-      ...((result.cases < calls * faultKinds.length || twice) && { seed: draw.seed }),
+      ...((result.cases < calls * faultKinds.length || twice) && { seed: sampling.seed }),
       inDoubt: result.inDoubt + (twice?.inDoubt ?? 0),
       stuck: [
-        ...result.stuck.map(one => `${at(one.fault)}: stuck at ${one.step}: ${one.why}`),
+        ...result.stuck.map(failure => `${at(failure.fault)}: stuck at ${failure.step}: ${failure.why}`),
         ...(twice?.stuck ?? []),
       ],
       diverged: [
-        ...result.diverged.map(one => `${at(one.fault)}: ended elsewhere: ${one.where}`),
+        ...result.diverged.map(failure => `${at(failure.fault)}: ended elsewhere: ${failure.where}`),
         ...(twice?.diverged ?? []),
       ],
       wrong: [
-        ...result.unfaithful.map(one => `promised and not seen: ${one}`),
-        ...result.unplanned.map(one => `not as planned: ${one}`),
-        ...[...new Set([...result.leaks, ...(twice?.leaks ?? [])])].map(one => `a secret is in ${one}`),
+        ...result.unfaithful.map(problem => `promised and not seen: ${problem}`),
+        ...result.unplanned.map(problem => `not as planned: ${problem}`),
+        ...[...new Set([...result.leaks, ...(twice?.leaks ?? [])])].map(place => `a secret is in ${place}`),
       ],
     }
   } catch (error) {
     if (!(error instanceof Error) || !error.message.startsWith('the undisturbed run')) throw error
-    throw new Quit('refused', `the rehearsal did not get through: ${error.message}`, 'nothing was changed')
+    throw new Quit('refused', `the rehearsal failed: ${error.message}`, 'nothing was changed')
   }
 }
 
-/** Steps that would run on pretended hosts and not here, and the other way. */
+/** Compares the steps that would run on the simulated hosts with the steps of the real plan. */
 function unlike(plan: Plan, facts: Survey['facts'], planned: Survey) {
-  const moving = (some: Plan, seen: Survey['facts']): readonly string[] =>
-    preview(some, seen)
+  const changingStepIds = (candidate: Plan, hostFacts: Survey['facts']): readonly string[] =>
+    preview(candidate, hostFacts)
       .filter(outlook => outlook.will !== 'hold')
       .map(outlook => outlook.step)
-  const [there, here] = [moving(plan, facts), moving(planned.plan, planned.facts)]
-  return { more: there.filter(id => !here.includes(id)), less: here.filter(id => !there.includes(id)) }
+  const [simulated, real] = [changingStepIds(plan, facts), changingStepIds(planned.plan, planned.facts)]
+  return {
+    more: simulated.filter(id => !real.includes(id)),
+    less: real.filter(id => !simulated.includes(id)),
+  }
 }
 
-function differenceWords(more: readonly string[], less: readonly string[]): string {
-  const some = (ids: readonly string[]): string =>
+function differenceWords(extraSteps: readonly string[], missingSteps: readonly string[]): string {
+  const summarize = (ids: readonly string[]): string =>
     `${ids.slice(0, 3).join(', ')}${ids.length > 3 ? ` and ${ids.length - 3} more` : ''}`
   return [
-    ...(more.length === 0 ? [] : [`${some(more)} would run too`]),
-    ...(less.length === 0 ? [] : [`${some(less)} would not run`]),
+    ...(extraSteps.length === 0 ? [] : [`${summarize(extraSteps)} would run too`]),
+    ...(missingSteps.length === 0 ? [] : [`${summarize(missingSteps)} would not run`]),
   ].join(', and ')
 }
 
-/** Pretended hosts with all that a run needs of the outside. */
+/** Returns the simulation environment of a run: hosts, models, fake secrets and files. */
 export function stageFor({ folder }: ValidPlaybook, estate: Estate): Stage {
   return {
     estate,
     models: products.map(product => product.model),
     facts: factsOf(products),
-    // Long, and with what shells, URLs and JSON change, so that a leak would be seen; no real secret is read.
+    // A long fake secret with characters that need escaping, so that leaks are detected.
     secret: reference => `pretended "&<'$/+ secret of ${reference}`,
     file: (file, sha256) => pinnedText(isAbsolute(file) ? file : join(folder, file), sha256),
     width: WIDTH,
@@ -241,7 +244,7 @@ export function stageFor({ folder }: ValidPlaybook, estate: Estate): Stage {
   }
 }
 
-/** The stage with answers for commands that no model knows, and in how many steps they stand. */
+/** Adds the simulation of custom commands, and counts the steps that rely on it. */
 function withOwn(plan: Plan, stage: Stage): { readonly stage: Stage; readonly taken: number } {
   const { taken, model } = ownCommands(plan, stage.models, stage.estate)
   return { stage: { ...stage, models: [model, ...stage.models] }, taken: taken.length }
@@ -253,7 +256,6 @@ function pinnedText(path: string, sha256: Digest): string {
   throw new Quit('stale', `${path} was changed while the plan was rehearsed`, 'run the same command again')
 }
 
-/** The answer that lets the run go on. */
 function yes(schema: Json): Json {
   if (typeof schema !== 'object' || schema === null || Array.isArray(schema)) return 'yes'
   const { enum: choices, type } = schema as { readonly [key: string]: Json }
@@ -261,31 +263,31 @@ function yes(schema: Json): Json {
   return type === 'boolean' ? true : 'yes'
 }
 
-/**
- * At most so many of a run's faults, drawn once it is known how many calls it has; the same for the same seed.
- * @param most undefined: all
- */
-export function drawFaults(most: number | undefined, seed: number): (fault: Fault, calls: number) => boolean {
+/** Returns a filter that selects up to `most` faults (all if undefined). The same seed selects the same faults. */
+export function drawFaults(
+  maxCount: number | undefined,
+  seed: number,
+): (fault: Fault, calls: number) => boolean {
   let drawn: ReadonlySet<number> | undefined
   return ({ at, kind }, calls) => {
-    if (most === undefined) return true
-    drawn ??= drawNumbers(calls * faultKinds.length, most, seed)
+    if (maxCount === undefined) return true
+    drawn ??= drawNumbers(calls * faultKinds.length, maxCount, seed)
     return drawn.has(at * faultKinds.length + faultKinds.indexOf(kind))
   }
 }
 
-/** So many different numbers below `below`, the same for the same seed. */
-export function drawNumbers(below: number, most: number, seed: number): ReadonlySet<number> {
-  const all = Array.from({ length: below }, (_, i) => i)
-  const next = mulberry32(seed)
+/** Returns up to `most` distinct random integers less than `below`, determined by the seed. */
+export function drawNumbers(limit: number, maxCount: number, seed: number): ReadonlySet<number> {
+  const all = Array.from({ length: limit }, (_, i) => i)
+  const random = mulberry32(seed)
   for (let i = all.length - 1; i > 0; i--) {
-    const j = Math.floor(next() * (i + 1))
+    const j = Math.floor(random() * (i + 1))
     ;[all[i], all[j]] = [all[j] ?? 0, all[i] ?? 0]
   }
-  return new Set(all.slice(0, most))
+  return new Set(all.slice(0, maxCount))
 }
 
-/** Numbers from 0 up to 1, the same for the same seed. Tommy Ettinger's generator, public domain. */
+/** Returns a seeded random generator for [0, 1). Algorithm by Tommy Ettinger, public domain. */
 export function mulberry32(seed: number): () => number {
   let state = seed
   return () => {

@@ -1,7 +1,7 @@
 import type { StatusReport } from '../../views/status.ts'
 import { addRestorable, type Restorable } from '../reach/restorable.ts'
 
-/** Puts the backup store's answer into a status report. Unless the playbook accepts the loss, it replaces all advice to install. */
+/** Adds a restorable backup to a status report, and advises restoring it unless the loss is accepted. */
 export function adviseRestore(report: StatusReport, restorable: Restorable | undefined): StatusReport {
   if (restorable === undefined) return report
   const { next, recipe } = restorable

@@ -9,22 +9,22 @@ import { demoClock } from './demoClock.ts'
 import type { Io } from '../terminal/io.ts'
 import { bareEstate } from '../../catalog/os/bareHost.ts'
 
-/** A pretend cluster that real SSH on this machine leads to. */
+/** A simulated cluster that is served over real SSH on this machine. */
 export interface SimulatedCluster {
-  /** For verbs: time and hosts are the pretended ones. */
+  /** I/O for commands, with the simulated clock and hosts. */
   readonly io: Io
   readonly estate: Estate
   readonly close: () => Promise<void>
 }
 
 export interface SimulationOptions {
-  /** So many pretended seconds go by in a real one. */
+  /** Number of simulated seconds per real second. */
   readonly faster: number
-  /** Puts itself between the servers and the estate, to make things go wrong. */
+  /** Wraps the connection to the simulated hosts, to inject failures. */
   readonly spoil?: (connect: Connect) => Connect
 }
 
-/** Serves the hosts of a playbook, fresh from their installer, on loopback. */
+/** Starts SSH servers on loopback that simulate the playbook's hosts, freshly installed. */
 export async function simulateCluster(
   topology: Topology,
   io: Io,
@@ -39,7 +39,7 @@ export async function simulateCluster(
   )
   const served = await serveTwin(options.spoil?.(twin) ?? twin, Object.values(topology.hosts))
   const detour = {
-    // Somebody who does not know the hosts' names yet comes by address.
+    // A caller that does not know the host names yet connects by address.
     at: (host: Host) =>
       served.at(topology.hosts[host.name] ? host : { ...host, name: byAddress(topology, host) }),
     options: { knownHosts: served.knownHosts, privateKeys: [served.clientKey], agent: false as const },
@@ -48,5 +48,5 @@ export async function simulateCluster(
 }
 
 function byAddress(topology: Topology, { name, address }: Host): string {
-  return Object.values(topology.hosts).find(one => one.address === address)?.name ?? name
+  return Object.values(topology.hosts).find(member => member.address === address)?.name ?? name
 }

@@ -11,54 +11,53 @@ import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import type { Survey } from '../reach/survey.ts'
 
-/** What was seen on the hosts of a playbook, to plan from without asking them again. No secret is in it. */
+/** Facts gathered from the hosts, saved for planning offline. Contains no secrets. */
 export interface Snapshot {
   readonly format: 'runbook.facts/1'
-  /** Of `facts`: two looks at the same state give the same digest at any time. */
+  /** Digest of `facts`. The same host state always gives the same digest. */
   readonly digest: Digest
   readonly name: string
   readonly facts: { readonly [key: string]: Json }
   readonly perHost: { readonly [host: HostName]: Digest }
-  /** Hosts that could not be asked: nothing is known of them, which is not the same as bare. */
+  /** Hosts that could not be reached. Their state is unknown, not empty. */
   readonly unreachable: readonly HostName[]
-  /** When, RFC 3339 in UTC. */
+  /** Time of the snapshot, in RFC 3339 format (UTC). */
   readonly seen: { readonly at: string }
 }
 
-/** The bytes of a snapshot of what was seen. */
-export function snapshotBytes(seen: Survey, at: string): string {
-  const facts = stableFacts(products, seen.facts)
+export function snapshotBytes(survey: Survey, at: string): string {
+  const facts = stableFacts(products, survey.facts)
   const plain = Object.fromEntries(facts)
   const snapshot: Snapshot = {
     format: 'runbook.facts/1',
     digest: digest(plain),
-    name: seen.plan.name,
+    name: survey.plan.name,
     facts: plain,
     perHost: perHost(facts),
-    unreachable: [...seen.unreachable.keys()].sort(),
+    unreachable: [...survey.unreachable.keys()].sort(),
     seen: { at },
   }
   return `${canonical(snapshot)}\n`
 }
 
-/** @throws Quit when it cannot be read, or was changed since */
+/** @throws Quit if the file cannot be read or was modified */
 export function readSnapshot(file: string, io: Io): Snapshot {
-  const no = (what: string): Quit =>
-    new Quit('usage', `${file} ${what}`, 'runbook inspect FILE --out SNAPSHOT writes one')
-  let given: Partial<Snapshot>
+  const usageError = (problem: string): Quit =>
+    new Quit('usage', `${file} ${problem}`, 'create a snapshot with: runbook inspect FILE --out SNAPSHOT')
+  let parsed: Partial<Snapshot>
   try {
-    given = JSON.parse(decodeText(readFileSync(resolve(io.cwd, file)))) as Partial<Snapshot>
+    parsed = JSON.parse(decodeText(readFileSync(resolve(io.cwd, file)))) as Partial<Snapshot>
   } catch (error) {
-    throw no(`cannot be read: ${(error as Error).message}`)
+    throw usageError(`cannot be read: ${(error as Error).message}`)
   }
-  if (given.format !== 'runbook.facts/1' || typeof given.facts !== 'object' || given.seen === undefined)
-    throw no('is not a snapshot (format runbook.facts/1)')
-  if (digest(given.facts) !== given.digest)
+  if (parsed.format !== 'runbook.facts/1' || typeof parsed.facts !== 'object' || parsed.seen === undefined)
+    throw usageError('is not a snapshot (format runbook.facts/1)')
+  if (digest(parsed.facts) !== parsed.digest)
     throw new Quit('refused', `${file} was changed after it was made: the digest does not fit`)
-  return given as Snapshot
+  return parsed as Snapshot
 }
 
-/** The plan for what a snapshot says. What it does not say stays unknown. */
+/** Plans from a snapshot. Facts that the snapshot lacks stay unknown. */
 export function surveyOf(topology: Topology, playbook: Digest, snapshot: Snapshot): Survey {
   const facts = new Map(Object.entries(snapshot.facts))
   const plan = compile(topology, playbook, products, facts)
@@ -71,7 +70,7 @@ export function surveyOf(topology: Topology, playbook: Digest, snapshot: Snapsho
   }
 }
 
-/** '4 min', '3 h', '2 days': how old a look is. */
+/** Formats the time since `at`, such as '4 min', '3 h' or '2 days'. */
 export function age(at: string, nowMs: number): string {
   const minutes = Math.max(0, Math.round((nowMs - Date.parse(at)) / 60_000))
   if (minutes < 120) return `${minutes} min`

@@ -2,33 +2,30 @@ import { spawnSync } from 'node:child_process'
 import { Quit } from '../terminal/exit.ts'
 
 export interface KeygenEnd {
-  /** It did what it was asked for. */
+  /** True if ssh-keygen exited with status 0. */
   readonly ok: boolean
   readonly stdout: string
   readonly stderr: string
 }
 
-/** What it says where it does nothing at all: a user id without an account, or a version before 8.1. */
+/** Errors that mean ssh-keygen cannot work at all: a user id without an account, or a version before 8.1. */
 const CANNOT = /no user exists|you don't exist|(unknown|illegal|invalid) option|^usage:/im
 
-/**
- * Runs this machine's `ssh-keygen`, which makes and checks signatures.
- * @throws Quit when it cannot run, so that nobody takes that for its answer
- */
-export function sshKeygen(words: readonly string[], input: string, cwd?: string): KeygenEnd {
-  const { error, status, stdout, stderr } = spawnSync('ssh-keygen', words, {
+/** Runs the local `ssh-keygen`. @throws Quit if it cannot run, which must not look like an invalid signature */
+export function sshKeygen(args: readonly string[], input: string, cwd?: string): KeygenEnd {
+  const { error, status, stdout, stderr } = spawnSync('ssh-keygen', args, {
     input,
     encoding: 'utf8',
     ...(cwd !== undefined && { cwd }),
   })
-  // One that ends at once may do so before it was given its input: then it has said why.
-  const isEnded = error === undefined || (error as NodeJS.ErrnoException).code === 'EPIPE'
-  const why = isEnded ? (status !== 0 && CANNOT.test(stderr) ? stderr.trim() : undefined) : error.message
-  if (why === undefined) return { ok: status === 0, stdout, stderr }
+  // EPIPE means that ssh-keygen exited before reading its input; its stderr has the reason.
+  const hasRun = error === undefined || (error as NodeJS.ErrnoException).code === 'EPIPE'
+  const failure = hasRun ? (status !== 0 && CANNOT.test(stderr) ? stderr.trim() : undefined) : error.message
+  if (failure === undefined) return { ok: status === 0, stdout, stderr }
   throw new Quit(
     'unanswered',
-    `ssh-keygen cannot run here, so signatures can be neither made nor checked: ${why.split('\n')[0] ?? ''}`,
-    /no user exists|you don't exist/i.test(why)
+    `ssh-keygen cannot run here, so signatures can be neither made nor checked: ${failure.split('\n')[0] ?? ''}`,
+    /no user exists|you don't exist/i.test(failure)
       ? 'run as a user id that has an account (/etc/passwd); nothing was changed'
       : 'install OpenSSH 8.1 or later (openssh-client); nothing was changed',
   )

@@ -10,19 +10,23 @@ import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { readSaved, savedText } from './planFile.ts'
 
-/** The playbook to apply, and the saved plan it has to come to. */
+/** The playbook to apply, and the saved plan that the new plan must match. */
 export interface Choice {
   readonly playbook: string
   readonly saved?: SavedPlan
 }
 
-/** `apply plan.json`, `apply site.yml --plan plan.json` and `apply site.yml`. @throws Quit when a file is missing or tampered with */
+/** Resolves the playbook and saved plan from `apply`'s arguments. @throws Quit if a file is missing or modified */
 export function choose(args: { readonly file: string; readonly plan?: string }, io: Io): Choice {
   if (savedText(resolve(io.cwd, args.file)) !== undefined) {
     const saved = readSaved(args.file, io)
     if (args.plan !== undefined)
-      throw new Quit('usage', 'two saved plans were named', `runbook apply ${args.file}`)
-    // As it was named when the plan was made, else beside the plan.
+      throw new Quit(
+        'usage',
+        'two saved plans were given, as the file and with --plan; give only one',
+        `runbook apply ${args.file}`,
+      )
+    // Try the path recorded in the plan first, then the same path relative to the plan file.
     const beside = join(dirname(args.file), saved.playbook)
     const found = [saved.playbook, beside].find(path => existsSync(resolve(io.cwd, path)))
     if (found !== undefined) return { playbook: found, saved }
@@ -36,22 +40,21 @@ export function choose(args: { readonly file: string; readonly plan?: string }, 
 }
 
 /**
- * The plan was made anew from the playbook and what the hosts say now. It must be the saved one, so that a file can make
- * nothing happen that the playbook does not say.
- * @throws Quit 'stale' that names what moved
+ * Checks that a freshly computed plan equals the saved plan, so that a plan file cannot add actions.
+ * @throws Quit 'stale' with a list of the differences
  */
-export function requireSamePlan(saved: SavedPlan, now: SavedPlan): void {
-  if (saved.digest === now.digest) return
+export function requireSamePlan(saved: SavedPlan, current: SavedPlan): void {
+  if (saved.digest === current.digest) return
   if (saved.level === 'offline') {
     throw new Quit(
       'stale',
-      `the saved plan was made offline, for bare hosts, and these hosts are not what it took them for\n${whatMoved(saved, now, noPaint).trimEnd()}`,
-      'nothing was changed; make a plan that asks the hosts, or look with --replan',
+      `the saved plan was made offline, for bare hosts, and these hosts are not what it took them for\n${whatMoved(saved, current, noPaint).trimEnd()}`,
+      'nothing was changed; create a plan without --offline, or review the changes with --replan',
     )
   }
   throw new Quit(
     'stale',
-    `the saved plan is stale\n${whatMoved(saved, now, noPaint).trimEnd()}`,
+    `the saved plan is stale\n${whatMoved(saved, current, noPaint).trimEnd()}`,
     'nothing was changed; make a new plan and have it looked at, or look at it with --replan',
   )
 }
@@ -60,21 +63,21 @@ function chosenIn({ plan: { only } }: SavedPlan): string {
   return only === undefined ? 'everything' : clean(only.chosen.join(', '))
 }
 
-/** What is different on the hosts, in the playbook and in the steps. */
-export function whatMoved(saved: SavedPlan, now: SavedPlan, paint: Paint): string {
-  const hosts = Object.keys({ ...saved.perHost, ...now.perHost })
-    .filter(host => saved.perHost[host] !== now.perHost[host])
+/** Describes how the hosts, the playbook and the steps have changed since the plan was saved. */
+export function whatMoved(saved: SavedPlan, current: SavedPlan, paint: Paint): string {
+  const hosts = Object.keys({ ...saved.perHost, ...current.perHost })
+    .filter(host => saved.perHost[host] !== current.perHost[host])
     .sort()
-  const between = difference(saved.plan, now.plan)
+  const stepChanges = difference(saved.plan, current.plan)
   return [
-    ...(saved.plan.from.playbook === now.plan.from.playbook ? [] : ['the playbook was changed since']),
-    ...(chosenIn(saved) === chosenIn(now)
+    ...(saved.plan.from.playbook === current.plan.from.playbook ? [] : ['the playbook was changed since']),
+    ...(chosenIn(saved) === chosenIn(current)
       ? []
-      : [`chosen with --only: ${chosenIn(saved)} then, ${chosenIn(now)} now`]),
+      : [`chosen with --only: ${chosenIn(saved)} then, ${chosenIn(current)} now`]),
     ...(hosts.length === 0 ? [] : [`moved since: ${hosts.join(', ')}`]),
-    ...movedLines(new Map(Object.entries(saved.facts)), new Map(Object.entries(now.facts))),
-    ...(isSame(between) ? [] : [differenceText(between, paint).trimEnd()]),
-    ...(saved.tool === now.tool ? [] : [`it was made by runbook ${saved.tool}, this is ${now.tool}`]),
+    ...movedLines(new Map(Object.entries(saved.facts)), new Map(Object.entries(current.facts))),
+    ...(isSame(stepChanges) ? [] : [differenceText(stepChanges, paint).trimEnd()]),
+    ...(saved.tool === current.tool ? [] : [`it was made by runbook ${saved.tool}, this is ${current.tool}`]),
     '',
   ].join('\n')
 }

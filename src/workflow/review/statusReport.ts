@@ -15,10 +15,7 @@ import { supportOf } from './support.ts'
 import { exits } from '../terminal/exit.ts'
 import type { Survey } from '../reach/survey.ts'
 
-/**
- * 0: healthy. 20: a majority is lost for sure. 11: a host could not be asked, so that nobody knows. 18: anything else that is not as it
- * should be. Drift alone is no illness: `plan --detailed-exitcode` tells of it.
- */
+/** Returns 0 if healthy (even with drift), 20 for a lost majority, 11 for an unreachable host, otherwise 18. */
 export function exitOfStatus(report: StatusReport): number {
   const state = overall(report)
   if (state === 'ok') return exits.ok
@@ -26,10 +23,7 @@ export function exitOfStatus(report: StatusReport): number {
   return Object.keys(report.unreachable).length > 0 ? exits.unreachable : exits.unsteady
 }
 
-/**
- * Puts together what a survey says, after asking what only `status` wants to know.
- * @param overdue drills that are due, which no host knows of
- */
+/** Gathers the facts that only `status` needs and builds the status report. */
 export async function reportOf(
   topology: Topology,
   { plan, facts: planned, unreachable }: Survey,
@@ -48,7 +42,7 @@ export async function reportOf(
   const facts: Facts = new Map([...planned, ...more.facts])
   const nowMs = world.clock.now()
   const steps = new Map(plan.steps.map(step => [step.id, step]))
-  // Who cannot be asked is taken for lost: that is what its hosts would be given up for.
+  // Treat unreachable hosts as lost when choosing recovery procedures.
   const lost = [...unreachable.keys()].sort()
   const recipes = fitting({ topology, facts, lost }).map(({ name }) => name)
   const health = wanted.flatMap(product => product.health?.(topology, facts) ?? [])
@@ -56,8 +50,8 @@ export async function reportOf(
   const report = {
     name: topology.name,
     at: new Date(nowMs).toISOString(),
-    health: health.map(one =>
-      one.recipe === undefined ? one : { ...one, recipe: withFile(one.recipe, file) },
+    health: health.map(product =>
+      product.recipe === undefined ? product : { ...product, recipe: withFile(product.recipe, file) },
     ),
     rows: [
       ...wanted.flatMap(product => product.status(topology, facts)).map(row => endsSoon(row, nowMs)),
@@ -66,7 +60,7 @@ export async function reportOf(
     quorums: margins(plan.quorums, facts),
     drift: preview(plan, planned).flatMap(({ step: id, will, changedBy, because }) => {
       const step = steps.get(id)
-      // What runs every time says nothing about what is there, and what only a run changes is as it should be.
+      // Steps that always run, or that only follow another change, are not drift.
       const isAsWanted = will === 'hold' || changedBy !== undefined || because !== undefined
       return isAsWanted || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
     }),

@@ -5,7 +5,7 @@ import type { Finding } from '../../plan/finding.ts'
 import type { Supported, Topology } from '../../playbook/topology.ts'
 import { DAY_MS, daysUntil, endWords } from '../../views/endsSoon.ts'
 
-/** Time enough to plan upgrades of a whole cluster, and what is left when that was put off. */
+/** Days before the end of support from which `status` shows a note; enough to plan a cluster upgrade. */
 const NOTE_DAYS = 180
 const WARNING_DAYS = 30
 
@@ -15,10 +15,7 @@ const sections: { readonly [product: string]: Supported } = {
   DTR: 'dtr',
 }
 
-/**
- * When support of what runs ends: a row for each line of versions, and a finding where that is near or over. All rows are 'ok' and no finding is an
- * error: the cluster works on, so what watches `status` every night must not begin to fail on that day.
- */
+/** Reports end-of-support dates. They are never errors, so that monitoring does not start failing on that date. */
 export function supportOf(
   topology: Topology,
   health: readonly ProductHealth[],
@@ -30,10 +27,10 @@ export function supportOf(
     const section = sections[product]
     if (section === undefined) continue
     const ends = versions.map(version => endOfSupport(section, version, topology.support))
-    for (const end of new Map(ends.map(one => [one.line, one])).values()) {
-      // Without UCP it may be an engine of the community, to which only the playbook's own dates can be meant to apply.
-      const isOwn = topology.support?.some(own => own.product === section && own.line === end.line)
-      if (section === 'docker' && !topology.ucp && isOwn !== true) continue
+    for (const end of new Map(ends.map(entry => [entry.line, entry])).values()) {
+      // Without UCP this may be the community engine, to which only the playbook's dates apply.
+      const hasOverride = topology.support?.some(own => own.product === section && own.line === end.line)
+      if (section === 'docker' && !topology.ucp && hasOverride !== true) continue
       rows.push(rowOf(product, end, nowMs))
       findings.push(...findingOf(product, section, end, topology.support, nowMs))
     }
@@ -65,11 +62,11 @@ function findingOf(
   if (days >= NOTE_DAYS) return []
   const when = days < 0 ? `ended on ${ends}` : `ends in ${days} days, on ${ends}`
   const limit = own.ends === undefined && later ? ` at the latest, with that of ${later.line}` : ''
-  // None that is about to end as well.
+  // Do not suggest a release line whose support also ends soon.
   const day = new Date(nowMs + NOTE_DAYS * DAY_MS).toISOString().slice(0, 10)
   const next = supportedAfter(section, line, day, dates)
   const fitting = section === 'docker' ? ', as far as your UCP goes with it (RB0401)' : ''
-  const way =
+  const advice =
     next.length === 0
       ? 'no later line of it is known here; docs/day-two.md has the ways out'
       : `upgrade to ${next.join(' or ')}${fitting}: write the version into ${section}.version, \`runbook plan FILE\` shows the way`
@@ -79,7 +76,7 @@ function findingOf(
       severity: days < WARNING_DAYS ? 'warning' : 'note',
       message: `support of ${product} ${line} ${when}${limit}`,
       path: [section, 'version'],
-      help: `${way}. Source of the date: ${source}`,
+      help: `${advice}. Source of the date: ${source}`,
     },
   ]
 }

@@ -8,9 +8,8 @@ import type { Survey } from '../reach/survey.ts'
 import { isCommand, isGone } from '../runs/lock.ts'
 
 /**
- * Names the run that holds the hosts. While it does, every other command that changes them is refused, so continuing it is the only advice;
- * a run that is still at work needs none.
- * @param runsDir where runs that were begun on this machine are kept
+ * Adds the run that locks the hosts to the report. If that run was interrupted, resuming it is the only advice.
+ * @param runsDir the folder of the runs started on this machine
  */
 export function addUnfinishedRun(
   report: StatusReport,

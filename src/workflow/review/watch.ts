@@ -4,27 +4,20 @@ import type { Io } from '../terminal/io.ts'
 
 interface WatchOptions {
   readonly everySeconds: number
-  /** One document a line instead of words. */
+  /** Print one JSON document per line instead of text. */
   readonly json: boolean
-  /** Aborted by Ctrl-C: the end of it. */
+  /** Aborted by Ctrl-C to stop watching. */
   readonly signal: AbortSignal
 }
 
 const ESC = '\u001B['
-/**
- * The terminal's other screen, without a cursor, where what is too wide is cut and not wrapped: the picture would scroll and lose its
- * verdict. And back to what stood there before.
- */
+/** Switches to the alternate screen, hides the cursor and disables line wrapping, which would cause scrolling. */
 const enter = `${ESC}?1049h${ESC}?25l${ESC}?7l`
 const leave = `${ESC}?7h${ESC}?1049l${ESC}?25h`
 
-/**
- * Looks again and again: on a terminal it draws the picture anew in place, elsewhere it writes one line a look. Ctrl-C ends it: the
- * terminal is as it was, and what was seen last stands on stdout.
- * @returns the last look
- */
+/** Polls the status until Ctrl-C and returns the last report. Redraws a terminal, or prints one line per poll. */
 export async function watch(
-  look: () => Promise<StatusReport>,
+  poll: () => Promise<StatusReport>,
   { everySeconds, json, signal }: WatchOptions,
   io: Io,
 ): Promise<StatusReport> {
@@ -33,11 +26,11 @@ export async function watch(
   let last: StatusReport | undefined
   try {
     for (;;) {
-      const report = await orEnd(look(), signal)
-      // Ctrl-C while hosts are asked: nobody waits for the answer.
+      const report = await orEnd(poll(), signal)
+      // Ctrl-C was pressed during a poll; do not wait for the hosts.
       if (report === undefined) {
         if (last !== undefined) return last
-        throw new Quit('interrupted', 'stopped before anything was seen')
+        throw new Quit('interrupted', 'interrupted before the first status was read')
       }
       last = report
       if (json)
@@ -53,47 +46,46 @@ export async function watch(
   }
 }
 
-/** As many lines as there is room for, each wiped to its end, and nothing below. */
+/** Renders the report to fit the screen, erasing the previous frame. */
 function picture(report: StatusReport, everySeconds: number, rows: number, io: Io): string {
   const paint = io.terminal?.paint ?? io.errPaint
   const head = paint.dim(`${report.at.slice(0, 19)}Z, every ${everySeconds} s, Ctrl-C ends`)
   const lines = [head, ...statusText(report, paint).trimEnd().split('\n')]
-  const room = Math.max(2, rows - 1)
+  const maxLines = Math.max(2, rows - 1)
   const shown =
-    lines.length <= room
+    lines.length <= maxLines
       ? lines
-      : [...lines.slice(0, room - 1), paint.dim(`... ${lines.length - room + 1} more lines`)]
+      : [...lines.slice(0, maxLines - 1), paint.dim(`... ${lines.length - maxLines + 1} more lines`)]
   return `${ESC}H${shown.map(line => `${line}${ESC}K\n`).join('')}${ESC}J`
 }
 
-/** What is awaited, or undefined when it is over before that. */
-async function orEnd<T>(awaited: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
-  awaited.catch(() => undefined)
-  let end = (): void => undefined
-  const over = new Promise<undefined>(resolve => {
-    end = () => {
+/** Returns the promise's result, or undefined if the signal is aborted first. */
+async function orEnd<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
+  promise.catch(() => undefined)
+  let finish = (): void => undefined
+  const aborted = new Promise<undefined>(resolve => {
+    finish = () => {
       resolve(undefined)
     }
-    if (signal.aborted) end()
-    signal.addEventListener('abort', end)
+    if (signal.aborted) finish()
+    signal.addEventListener('abort', finish)
   })
   try {
-    return await Promise.race([awaited, over])
+    return await Promise.race([promise, aborted])
   } finally {
-    signal.removeEventListener('abort', end)
+    signal.removeEventListener('abort', finish)
   }
 }
 
-/** Ends early when it is over. */
 async function pause(seconds: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return
   await new Promise<void>(resolve => {
-    const end = (): void => {
+    const finish = (): void => {
       clearTimeout(timer)
-      signal.removeEventListener('abort', end)
+      signal.removeEventListener('abort', finish)
       resolve()
     }
-    const timer = setTimeout(end, seconds * 1000)
-    signal.addEventListener('abort', end)
+    const timer = setTimeout(finish, seconds * 1000)
+    signal.addEventListener('abort', finish)
   })
 }

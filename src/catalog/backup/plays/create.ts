@@ -25,38 +25,35 @@ import { IMAGES, KEPT, OPTS_OUT, PAPERS, PRINTED, SWARM, SWARM_PAPERS, UCP } fro
 import { fileOf, type PartName } from '../set.ts'
 import { LONG_SECONDS, verify } from './verify.ts'
 
-/** What the caller knows beside the topology: the playbook itself, which belongs in the set. */
+/** The playbook file, which is stored in the backup set. */
 export interface CreateArgs {
   readonly playbook: { readonly file: string; readonly sha256: string }
 }
 
-/**
- * A set in the order of the manual: papers, swarm, UCP, metadata of the registry, images. One after another, so that
- * what comes later is no older. At the end all of it is read back, and only then it is called complete.
- */
-export function createSteps(making: Making, args: CreateArgs, after: readonly StepId[]): readonly Step[] {
-  const { registry, open, swarmHost, spec } = making
+/** Returns the backup steps, chained in the manual's order so that no part is older than the part before it. */
+export function createSteps(backup: Making, args: CreateArgs, after: readonly StepId[]): readonly Step[] {
+  const { registry, open, swarmHost, spec } = backup
   const steps: Step[] = []
   const add = (make: (needs: readonly StepId[]) => Step): void => {
     const last = steps.at(-1)
     steps.push(make(last ? [last.id] : after))
   }
-  add(needs => papers(making, args, needs))
-  if (swarmHost !== undefined) add(needs => swarm(making, swarmHost, needs))
-  const wanted = making.ucp
-  if (wanted) add(needs => ucp(making, wanted, needs))
-  if (registry) add(needs => metadata(making, registry, needs))
-  if (registry && spec.images?.kind === 'copy') add(needs => images(making, registry, needs))
-  if (open?.images.kind === 'copy') add(needs => openImages(making, open, needs))
+  add(needs => papers(backup, args, needs))
+  if (swarmHost !== undefined) add(needs => swarm(backup, swarmHost, needs))
+  const wanted = backup.ucp
+  if (wanted) add(needs => ucp(backup, wanted, needs))
+  if (registry) add(needs => metadata(backup, registry, needs))
+  if (registry && spec.images?.kind === 'copy') add(needs => images(backup, registry, needs))
+  if (open?.images.kind === 'copy') add(needs => openImages(backup, open, needs))
   if ((registry ?? open) && spec.images?.kind === 'snapshot') {
     const { host, command } = spec.images
-    add(needs => snapshot(making, host, command, needs))
+    add(needs => snapshot(backup, host, command, needs))
   }
-  add(needs => verify(making, needs))
+  add(needs => verify(backup, needs))
   return steps
 }
 
-/** From the host to the store; the mark comes last, so that a step that was cut off carries it again. */
+/** Uploads an archive to the store. The marker is written last, so that an interrupted upload is repeated. */
 function toStore({ spec, set, folder }: Making, part: PartName): readonly Op[] {
   const file = fileOf(part)
   return [
@@ -71,25 +68,25 @@ function toStore({ spec, set, folder }: Making, part: PartName): readonly Op[] {
 }
 
 function step(
-  making: Making,
+  backup: Making,
   part: PartName,
   host: HostName,
   needs: readonly StepId[],
-  own: Pick<Step, 'title' | 'requires' | 'run' | 'takes'> & Partial<Step> & { readonly kind: string },
+  fields: Pick<Step, 'title' | 'requires' | 'run' | 'takes'> & Partial<Step> & { readonly kind: string },
 ): Step {
   return {
     ...plain,
     section: 'Backup',
     host,
     needs,
-    goal: [isKept(host, making.folder, fileOf(part))],
+    goal: [isKept(host, backup.folder, fileOf(part))],
     withinSeconds: 10,
-    ...own,
+    ...fields,
     id: `backup.${part}@${host}`,
   }
 }
 
-/** What papers there are, and who has them. */
+/** Returns the title, preconditions and script of the step that saves the configuration. */
 function papersOf({
   manager,
   ucp,
@@ -108,7 +105,7 @@ function papersOf({
     title: ucp
       ? 'Save the playbook, the certificate authorities, the licence and the unlock key'
       : 'Save the playbook, the certificate authority and the unlock key',
-    // What the registry's archive needs is asked here already: a swarm is not stopped for a set that cannot be whole.
+    // Check DTR's precondition now, to avoid stopping a manager for a backup that cannot complete.
     requires: [
       ucp ? isHealthy(ucp, manager) : leads(manager),
       ...(registry ? [schedulingIsOn(registry.ucp, manager)] : []),
@@ -119,15 +116,15 @@ function papersOf({
   }
 }
 
-/** While garbage is collected no member does, and layers vanish that tags of the set may name. */
+/** Checks that the registry is writable. It is read-only during garbage collection, which may delete needed layers. */
 function takesPushes({ spec, host }: OpenPart): Check {
   return { ...askMember(spec, host), is: { serves: true, readOnly: false } }
 }
 
-function papers(making: Making, { playbook }: CreateArgs, needs: readonly StepId[]): Step {
-  const { manager, managers, folder, set, spec } = making
-  const { script, ...head } = papersOf(making)
-  return step(making, 'papers', manager, needs, {
+function papers(backup: Making, { playbook }: CreateArgs, needs: readonly StepId[]): Step {
+  const { manager, managers, folder, set, spec } = backup
+  const { script, ...head } = papersOf(backup)
+  return step(backup, 'papers', manager, needs, {
     kind: 'backup.papers',
     ...head,
     run: [
@@ -138,7 +135,7 @@ function papers(making: Making, { playbook }: CreateArgs, needs: readonly StepId
         store: spec.store,
         timeoutSeconds: 600,
       },
-      // How old the set is counts from here, however late it is called complete.
+      // The set's age counts from this marker, however late the set is completed.
       ...managers.map((on): Op => ({
         write: `${LEDGER}/${set.set}.begun`,
         content: `${set.set}\n`,
@@ -147,29 +144,33 @@ function papers(making: Making, { playbook }: CreateArgs, needs: readonly StepId
       })),
       { write: `${folder}/papers/playbook.yml`, content: playbook, mode: '0600' },
       { exec: { argv: script }, timeoutSeconds: 120 },
-      ...toStore(making, 'papers'),
+      ...toStore(backup, 'papers'),
     ],
     takes: { p50Seconds: 5, p90Seconds: 30 },
   })
 }
 
-function swarm(making: Making, host: HostName, needs: readonly StepId[]): Step {
-  const { topology, facts, manager, managers, folder, ucp } = making
-  const others = managers.length > 1
-  const own: Check = { fact: 'docker.swarm', host, is: { state: 'active', manager: true, quorum: true } }
-  const back = [own, ...wellAgain(topology, facts, host)]
-  return step(making, 'swarm', host, needs, {
+function swarm(backup: Making, host: HostName, needs: readonly StepId[]): Step {
+  const { topology, facts, manager, managers, folder, ucp } = backup
+  const hasOtherManagers = managers.length > 1
+  const isManager: Check = {
+    fact: 'docker.swarm',
+    host,
+    is: { state: 'active', manager: true, quorum: true },
+  }
+  const recovered = [isManager, ...wellAgain(topology, facts, host)]
+  return step(backup, 'swarm', host, needs, {
     kind: 'backup.swarm',
     title: `Archive the swarm's state on ${host}, with its engine stopped`,
     requires: [
-      own,
-      // Nobody that leads; where there is one manager only, there is no choice.
-      ...(others
+      isManager,
+      // The manager must not be the leader, unless it is the only manager.
+      ...(hasOtherManagers
         ? [nodeIs(manager, host, { role: 'manager', reachability: 'reachable', leader: false })]
         : []),
       ...managers
-        .filter(one => one !== host)
-        .map(one => (ucp ? isHealthy(ucp, one) : nodeIs(manager, one, { reachability: 'reachable' }))),
+        .filter(other => other !== host)
+        .map(other => (ucp ? isHealthy(ucp, other) : nodeIs(manager, other, { reachability: 'reachable' }))),
     ],
     during: duringOf(topology, host, true),
     run: [
@@ -179,20 +180,20 @@ function swarm(making: Making, host: HostName, needs: readonly StepId[]): Step {
         facts,
         host,
       )([{ exec: { argv: ['sh', '-c', SWARM, 'runbook-backup-swarm', folder] }, timeoutSeconds: 1800 }]),
-      { await: back, withinSeconds: 900 },
+      { await: recovered, withinSeconds: 900 },
       ...putBack(topology, facts, host, ['ucp']),
-      ...toStore(making, 'swarm'),
+      ...toStore(backup, 'swarm'),
     ],
-    goal: [isKept(host, folder, fileOf('swarm')), ...back],
+    goal: [isKept(host, folder, fileOf('swarm')), ...recovered],
     withinSeconds: 300,
     risk: 'interrupts',
     takes: { p50Seconds: 60, p90Seconds: 300 },
   })
 }
 
-/** From 3.2 over its API, which takes the passphrase in the body of a request; before by the bootstrapper, which stops this manager's UCP. */
-function ucp(making: Making, wanted: UcpSpec, needs: readonly StepId[]): Step {
-  const { topology, facts, manager: host, folder, spec, set } = making
+/** Backs up UCP through its API from 3.2 on. Older versions use the installer, which stops UCP on this manager. */
+function ucp(backup: Making, wanted: UcpSpec, needs: readonly StepId[]): Step {
+  const { topology, facts, manager: host, folder, spec, set } = backup
   const version = set.versions.ucp === '' ? wanted.version : set.versions.ucp
   const common = {
     kind: 'backup.ucp',
@@ -211,7 +212,7 @@ function ucp(making: Making, wanted: UcpSpec, needs: readonly StepId[]): Step {
       ],
     }
     const login = loginBody({ username: wanted.adminUsername, password: wanted.adminPassword })
-    return step(making, 'ucp', host, needs, {
+    return step(backup, 'ucp', host, needs, {
       ...common,
       run: [
         {
@@ -221,13 +222,13 @@ function ucp(making: Making, wanted: UcpSpec, needs: readonly StepId[]): Step {
           },
           timeoutSeconds: 7200,
         },
-        ...toStore(making, 'ucp'),
+        ...toStore(backup, 'ucp'),
       ],
     })
   }
   const { image } = ucpAt(wanted, version)
-  const well = [isHealthy(wanted, host)]
-  return step(making, 'ucp', host, needs, {
+  const healthy = [isHealthy(wanted, host)]
+  return step(backup, 'ucp', host, needs, {
     ...common,
     during: [databasesAreDown(host)],
     run: [
@@ -244,19 +245,19 @@ function ucp(making: Making, wanted: UcpSpec, needs: readonly StepId[]): Step {
         timeoutSeconds: 7200,
         failsOn: FATAL_LINE,
       },
-      { await: well, withinSeconds: 900 },
+      { await: healthy, withinSeconds: 900 },
       ...putBack(topology, facts, host, ['ucp']),
-      ...toStore(making, 'ucp'),
+      ...toStore(backup, 'ucp'),
     ],
-    goal: [isKept(host, folder, fileOf('ucp')), ...well],
+    goal: [isKept(host, folder, fileOf('ucp')), ...healthy],
     withinSeconds: 300,
     risk: 'interrupts',
   })
 }
 
-/** Always from the same replica; no terminal, and no log driver that would keep the stream. */
-function metadata(making: Making, registry: NonNullable<Making['registry']>, needs: readonly StepId[]): Step {
-  const { facts, folder } = making
+/** Backs up DTR's metadata. The archive goes to stdout, so the container needs no TTY and no log driver. */
+function metadata(backup: Making, registry: NonNullable<Making['registry']>, needs: readonly StepId[]): Step {
+  const { facts, folder } = backup
   const { replica, version } = registry
   const dtr = version === '' ? registry.dtr : atVersion(registry.dtr, version)
   const run = { ...registry, dtr, manager: managerOf(registry, facts) }
@@ -265,7 +266,7 @@ function metadata(making: Making, registry: NonNullable<Making['registry']>, nee
     'none',
   ])
   const { host } = replica
-  return step(making, 'dtr', host, needs, {
+  return step(backup, 'dtr', host, needs, {
     kind: 'backup.dtr',
     title: `Archive the registry's metadata through replica ${replica.id} on ${host}`,
     requires: [isHealthy(registry.ucp, run.manager), ...replicaRuns(registry, replica, dtr.version)],
@@ -282,20 +283,20 @@ function metadata(making: Making, registry: NonNullable<Making['registry']>, nee
         timeoutSeconds: LONG_SECONDS,
         failsOn: FATAL_LINE,
       },
-      ...toStore(making, 'dtr'),
+      ...toStore(backup, 'dtr'),
     ],
     lane: 'dtr-bootstrapper',
     takes: { p50Seconds: 120, p90Seconds: 1800 },
   })
 }
 
-function images(making: Making, registry: NonNullable<Making['registry']>, needs: readonly StepId[]): Step {
-  const { topology, folder } = making
+function images(backup: Making, registry: NonNullable<Making['registry']>, needs: readonly StepId[]): Step {
+  const { topology, folder } = backup
   const { replica } = registry
   const { storage } = topology
   const place = storage.kind === 'path' ? storage.path : ''
   const shared = storage.kind === 'local' ? '' : 'shared'
-  return step(making, 'images', replica.host, needs, {
+  return step(backup, 'images', replica.host, needs, {
     kind: 'backup.images',
     title: `Archive the images as ${replica.host} sees them`,
     requires: [],
@@ -304,43 +305,43 @@ function images(making: Making, registry: NonNullable<Making['registry']>, needs
         exec: { argv: ['sh', '-c', IMAGES, 'runbook-backup-images', folder, replica.id, place, shared] },
         timeoutSeconds: LONG_SECONDS,
       },
-      ...toStore(making, 'images'),
+      ...toStore(backup, 'images'),
     ],
     takes: { p50Seconds: 600, p90Seconds: 7200 },
   })
 }
 
-/** The images as a member has them mounted, while clients push. */
-function openImages(making: Making, open: OpenPart, needs: readonly StepId[]): Step {
-  const { topology, folder } = making
+/** Archives the open registry's images from one member while clients keep pushing. */
+function openImages(backup: Making, open: OpenPart, needs: readonly StepId[]): Step {
+  const { topology, folder } = backup
   const { storage } = topology
   const seconds = storage.kind === 'local' ? 0 : SETTLE_SECONDS
-  const words = [folder, imageFolder(storage) ?? '', String(seconds)]
-  return step(making, 'images', open.host, needs, {
+  const scriptArgs = [folder, imageFolder(storage) ?? '', String(seconds)]
+  return step(backup, 'images', open.host, needs, {
     kind: 'backup.images',
     title: `Archive the images as ${open.host} sees them`,
     requires: [takesPushes(open)],
     run: [
       {
-        exec: { argv: ['sh', '-c', OPEN_IMAGES, 'runbook-backup-open-images', ...words] },
+        exec: { argv: ['sh', '-c', OPEN_IMAGES, 'runbook-backup-open-images', ...scriptArgs] },
         timeoutSeconds: LONG_SECONDS,
       },
-      ...toStore(making, 'images'),
+      ...toStore(backup, 'images'),
     ],
     takes: { p50Seconds: 600, p90Seconds: 7200 },
   })
 }
 
-/** Somebody else's command: whether it did its work only its own exit says, so a mark of ours is its goal. */
+/** Runs the user's snapshot command. The result cannot be inspected, so a marker file serves as the goal. */
 function snapshot(
-  making: Making,
+  backup: Making,
   host: HostName,
   command: readonly string[],
   needs: readonly StepId[],
 ): Step {
-  const { folder, set } = making
+  const { folder, set } = backup
   return {
-    ...step(making, 'images', host, needs, {
+    ...step(backup, 'images', host, needs, {
       kind: 'backup.snapshot',
       title: 'Take a snapshot of the images',
       requires: [],

@@ -15,7 +15,7 @@ import { ROOM } from '../scripts.ts'
 import { fetch, type Found, folderOf as spoolOf } from './restore.ts'
 import { LONG_SECONDS } from './verify.ts'
 
-/** Where images are put back: the first member's view of the storage. Undefined: there is no open registry, or they are on no host's disk. */
+/** Returns the member and folder to which images are restored; undefined for object storage. */
 function placeOf({
   registry,
   storage,
@@ -26,9 +26,8 @@ function placeOf({
 }
 
 /**
- * Asks whether the storage has images.
- * @param set the set that may be on its way there; '' for any
- * @param host the member that is asked; the first one by default
+ * Queries whether the storage has images, by default on the first member.
+ * @param set the backup set that may be partly restored; '' for any
  */
 export function askImages(
   topology: Topology,
@@ -39,13 +38,12 @@ export function askImages(
   return place && ask(stored, host ?? place.host, { at: place.at, set })
 }
 
-/** What is asked before images are put back. */
-export function asksStored(topology: Topology, found: Found): readonly FactRef[] {
-  const question = askImages(topology, found.set.set)
-  return question === undefined || (found.set.images?.kind ?? 'elsewhere') === 'elsewhere' ? [] : [question]
+export function asksStored(topology: Topology, source: Found): readonly FactRef[] {
+  const question = askImages(topology, source.set.set)
+  return question === undefined || (source.set.images?.kind ?? 'elsewhere') === 'elsewhere' ? [] : [question]
 }
 
-/** True if a member serves from a storage that is not known to be empty: its images are newer than the set. */
+/** True if a member serves from storage that is not known to be empty, whose images are newer than the backup. */
 function stands(topology: Topology, facts: Facts, { set }: Found): boolean {
   const { registry } = topology
   const question = askImages(topology, set.set)
@@ -53,9 +51,9 @@ function stands(topology: Topology, facts: Facts, { set }: Found): boolean {
   return registry?.hosts.some(host => answerTo(askMember(registry, host), facts)?.serves) === true
 }
 
-/** Why the set's images cannot be put back, or are not. */
-export function openRestoreFindings(topology: Topology, facts: Facts, found: Found): readonly Finding[] {
-  const { images, cluster, set, registry, parts } = found.set
+/** Reports why the set's images cannot or will not be restored. */
+export function openRestoreFindings(topology: Topology, facts: Facts, source: Found): readonly Finding[] {
+  const { images, cluster, set, registry, parts } = source.set
   const isAlone = !parts.includes('swarm')
   if (isAlone && (!topology.registry || swarmIn(topology)))
     return [
@@ -63,7 +61,7 @@ export function openRestoreFindings(topology: Topology, facts: Facts, found: Fou
         'RB0531',
         ['registry'],
         `set ${set} is of an open registry alone, and the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`,
-        'restore with the playbook that is in the set',
+        'restore with the playbook stored in the backup set (papers.tar)',
       ),
     ]
   if (!registry || !topology.registry) return []
@@ -74,7 +72,7 @@ export function openRestoreFindings(topology: Topology, facts: Facts, found: Fou
         'RB0531',
         ['name'],
         `set ${set} is of ${cluster}, the playbook of ${topology.name}`,
-        'name the playbook of that cluster',
+        'use the playbook of the cluster that was backed up',
       ),
     ]
   if (images?.kind === 'copy' && question === undefined)
@@ -95,45 +93,45 @@ export function openRestoreFindings(topology: Topology, facts: Facts, found: Fou
         'if these are all its images, `runbook apply FILE` is all that is needed. If clients pushed them after a loss, `runbook explain RB0536` shows how to keep both',
       ),
     ]
-  if (images?.kind === 'snapshot' && stands(topology, facts, found))
+  if (images?.kind === 'snapshot' && stands(topology, facts, source))
     return [
       restoreFindings.find(
         'RB0535',
         ['registry'],
         `the registry stands, so its images are left as they are, and snapshot ${set} is not brought back`,
-        `what was pushed since would be lost; who wants that gives the command on ${images.host}: ${words(images.restore, found).join(' ')}`,
+        `what was pushed since would be lost; who wants that gives the command on ${images.host}: ${words(images.restore, source).join(' ')}`,
       ),
     ]
   return []
 }
 
-/** The play of the open registry, with its images put back before any member starts. */
-export function withImages(found: Found, play: Play): Play {
+/** Extends the registry's play so that the images are restored before any member starts. */
+export function withImages(source: Found, play: Play): Play {
   return context => {
     const steps = play(context)
     const isMember = ({ kind }: Step): boolean => kind === 'registry.member'
     const before = steps.filter(step => !isMember(step))
     const needs = before.length > 0 ? before.map(({ id }) => id) : context.after
-    const back = imagesBack(context, found, needs)
-    if (!back) return steps
-    const waits = (step: Step): Step => ({ ...step, needs: [...step.needs, back.id] })
-    return [...before, back, ...steps.filter(isMember).map(waits)]
+    const restoreStep = imagesBack(context, source, needs)
+    if (!restoreStep) return steps
+    const afterRestore = (step: Step): Step => ({ ...step, needs: [...step.needs, restoreStep.id] })
+    return [...before, restoreStep, ...steps.filter(isMember).map(afterRestore)]
   }
 }
 
-function imagesBack({ topology, facts }: Context, found: Found, needs: readonly StepId[]): Step | undefined {
-  const { images } = found.set
+function imagesBack({ topology, facts }: Context, source: Found, needs: readonly StepId[]): Step | undefined {
+  const { images } = source.set
   const common = { ...plain, section: 'Restore', needs, takes: { p50Seconds: 600, p90Seconds: 7200 } }
   if (images?.kind === 'snapshot')
-    return stands(topology, facts, found)
+    return stands(topology, facts, source)
       ? undefined
       : {
           ...common,
           id: `restore.snapshot@${images.host}`,
           kind: 'restore.snapshot',
-          title: `Restore the images from snapshot ${found.set.set}`,
+          title: `Restore the images from snapshot ${source.set.set}`,
           host: images.host,
-          run: [{ exec: { argv: words(images.restore, found) }, timeoutSeconds: LONG_SECONDS }],
+          run: [{ exec: { argv: words(images.restore, source) }, timeoutSeconds: LONG_SECONDS }],
           goal: [],
           opaque: true,
           withinSeconds: 0,
@@ -141,35 +139,35 @@ function imagesBack({ topology, facts }: Context, found: Found, needs: readonly 
           inDoubt: 'ask',
         }
   const place = placeOf(topology)
-  const question = askImages(topology, found.set.set)
+  const question = askImages(topology, source.set.set)
   if (images?.kind !== 'copy' || !place || !question || !topology.registry) return undefined
   if (answerTo(question, facts) === 'some') return undefined
   const { host, at } = place
   const { registry } = topology
-  // New hosts see the storage only after they have mounted it. It may turn out to have survived.
+  // New hosts see the storage only after mounting it, and the images may turn out to be intact.
   const mayHaveSurvived =
     topology.storage.kind !== 'local' &&
     registry.hosts.every(member => answerTo(askMember(registry, member), facts) === null)
-  const asked = mayHaveSurvived ? ask(stored, host, { at, set: found.set.set, keepsImages: true }) : question
+  const asked = mayHaveSurvived ? ask(stored, host, { at, set: source.set.set, keepsImages: true }) : question
   const done: Check = { ...asked, is: 'restored' }
-  const folder = spoolOf(found)
+  const folder = spoolOf(source)
   const uid = String(topology.registry.uid)
   return {
     ...common,
     id: `restore.images@${host}`,
     kind: 'restore.images',
-    title: `Put the images of set ${found.set.set} into the ${mayHaveSurvived ? 'storage, unless it still has images' : 'empty storage'}`,
+    title: `Put the images of set ${source.set.set} into the ${mayHaveSurvived ? 'storage, unless it still has images' : 'empty storage'}`,
     host,
     run: [
       {
-        exec: { argv: ['sh', '-c', ROOM, 'runbook-restore-room', folder, String(found.imagesMb ?? 0)] },
+        exec: { argv: ['sh', '-c', ROOM, 'runbook-restore-room', folder, String(source.imagesMb ?? 0)] },
         timeoutSeconds: 60,
       },
       {
         exec: { argv: ['sh', '-c', folderScript, 'runbook-registry-folder', at, uid] },
         timeoutSeconds: 60,
       },
-      fetch(found, 'images'),
+      fetch(source, 'images'),
       {
         exec: { argv: ['sh', '-c', RESTORE_OPEN_IMAGES, 'runbook-restore-open-images', folder, at, uid] },
         timeoutSeconds: LONG_SECONDS,
@@ -180,6 +178,6 @@ function imagesBack({ topology, facts }: Context, found: Found, needs: readonly 
   }
 }
 
-function words(of: readonly string[], { set }: Found): readonly string[] {
-  return of.map(word => word.replaceAll('{set}', set.set))
+function words(argv: readonly string[], { set }: Found): readonly string[] {
+  return argv.map(word => word.replaceAll('{set}', set.set))
 }

@@ -33,57 +33,56 @@ import {
 import { type BackupSet, fileOf, type PartName } from '../set.ts'
 import { LONG_SECONDS, recordOf } from './verify.ts'
 
-/** A set as it lies in its store, proven. */
+/** A verified backup set in its store. */
 export interface Found {
   readonly set: BackupSet
   readonly store: StoreAddress
-  /** Digest of each part, as its record has it. */
+  /** The recorded digest of each part. */
   readonly sha256: { readonly [part in PartName]?: string }
-  /** Of the archive of the images, where there is one. */
+  /** Size of the image archive, if the set has one. */
   readonly imagesMb?: number
-  /** UCP's own archive is encrypted with it. */
+  /** Passphrase of the UCP archive. */
   readonly passphrase?: { readonly secret: string }
-  /** Folder of the hosts where archives lie on their way. */
+  /** Folder on the hosts in which archives are staged. */
   readonly spool: string
 }
 
-/** Folder of the hosts where a set lies on its way back. */
+/** Returns the folder on the hosts in which a set is staged for the restore. */
 export function folderOf({ spool, set }: Found): string {
   return `${spool}/restore-${set.set}`
 }
 
-/** A part of the set comes to a host. */
-export function fetch(found: Found, part: PartName): Op {
+/** Returns the operation that downloads one archive of the set to a host. */
+export function fetch(source: Found, part: PartName): Op {
   const file = fileOf(part)
   return {
-    fetch: `${found.set.set}/${file}`,
-    to: `${folderOf(found)}/${file}`,
+    fetch: `${source.set.set}/${file}`,
+    to: `${folderOf(source)}/${file}`,
     mode: '0600',
-    sha256: found.sha256[part] ?? '',
-    store: found.store,
+    sha256: source.sha256[part] ?? '',
+    store: source.store,
     timeoutSeconds: LONG_SECONDS,
-    ...(part === 'ucp' && found.passphrase !== undefined && { passphrase: found.passphrase }),
+    ...(part === 'ucp' && source.passphrase !== undefined && { passphrase: source.passphrase }),
   }
 }
 
 /**
- * The swarm from its archive, on the host and address that it was taken from, with the same engine. It is then its
- * only manager; what it remembers of others is cleared before UCP comes, or without UCP at once. `outlived`: workers that are still in the
- * swarm that came back.
+ * Restores the swarm on the host it was backed up from, which becomes the only manager.
+ * @param outlived surviving workers, which stay in the restored swarm
  */
 export function restoreSwarm(
   topology: Topology,
-  found: Found,
+  source: Found,
   needs: readonly StepId[],
   outlived: readonly HostName[],
 ): Step {
-  const { host, address, clusterId } = found.set.swarm
-  const folder = folderOf(found)
+  const { host, address, clusterId } = source.set.swarm
+  const folder = folderOf(source)
   return {
     ...plain,
     id: `restore.swarm@${host}`,
     kind: 'restore.swarm',
-    title: `Restore the swarm from set ${found.set.set} on ${host}, its only manager for now`,
+    title: `Restore the swarm from set ${source.set.set} on ${host}, its only manager for now`,
     section: 'Restore',
     host,
     needs,
@@ -92,17 +91,17 @@ export function restoreSwarm(
       ...(topology.ucp ? [{ fact: 'ucp.node', host, is: null }] : []),
     ],
     run: [
-      fetch(found, 'papers'),
+      fetch(source, 'papers'),
       { exec: { argv: ['sh', '-c', UNLOCK_KEY, 'runbook-restore-key', folder] }, timeoutSeconds: 60 },
-      fetch(found, 'swarm'),
+      fetch(source, 'swarm'),
       {
         exec: { argv: ['sh', '-c', RESTORE_SWARM, 'runbook-restore-swarm', folder, address] },
         timeoutSeconds: 900,
       },
-      // Until its registry is back too, nobody is to install an empty one.
+      // Record the set, so that `apply` does not install an empty DTR before DTR is restored.
       {
-        write: `${LEDGER}/${found.set.set}.json`,
-        content: `${JSON.stringify(recordOf(found.set, true))}\n`,
+        write: `${LEDGER}/${source.set.set}.json`,
+        content: `${JSON.stringify(recordOf(source.set, true))}\n`,
         mode: '0600',
       },
       ...(topology.ucp
@@ -128,22 +127,23 @@ export function restoreSwarm(
 }
 
 /**
- * UCP from its archive, where none of it is left. `outlived`: workers that are still in the swarm that came back. The passphrase never reaches the host: the archive is opened on its way there.
+ * Restores UCP. The archive is decrypted in transit, so the passphrase never reaches the host.
+ * @param outlived surviving workers, which stay in the restored swarm
  */
 export function restoreUcp(
   topology: Topology,
   ucp: UcpSpec,
-  found: Found,
+  source: Found,
   needs: readonly StepId[],
   outlived: readonly HostName[],
 ): Step {
-  const { host } = found.set.swarm
-  const folder = folderOf(found)
+  const { host } = source.set.swarm
+  const folder = folderOf(source)
   return {
     ...plain,
     id: `restore.ucp@${host}`,
     kind: 'restore.ucp',
-    title: `Restore UCP ${ucp.version} from set ${found.set.set} on ${host}`,
+    title: `Restore UCP ${ucp.version} from set ${source.set.set} on ${host}`,
     section: 'Restore',
     host,
     needs,
@@ -154,7 +154,7 @@ export function restoreUcp(
     ],
     run: [
       { exec: { argv: ['sh', '-c', CLEAR, 'runbook-restore-clear', ...outlived] }, timeoutSeconds: 900 },
-      fetch(found, 'ucp'),
+      fetch(source, 'ucp'),
       {
         exec: {
           argv: [
@@ -174,13 +174,10 @@ export function restoreUcp(
   }
 }
 
-/**
- * The registry's metadata, as one replica under the id it was archived from, in place of the
- * step that would install it: what that requires, and what it promises, is the same.
- */
-export function restoreDtr({ topology, facts }: Context, found: Found, install: Step): Step {
+/** Turns DTR's install step into a restore of its metadata, with the same preconditions and goal. */
+export function restoreDtr({ topology, facts }: Context, source: Found, install: Step): Step {
   const wanted = wantedOf(topology)
-  const replica = wanted?.dtr.replicas.find(one => one.host === install.host)
+  const replica = wanted?.dtr.replicas.find(spec => spec.host === install.host)
   if (!wanted || !replica) return install
   const run = { ...wanted, manager: managerOf(wanted, facts) }
   const command = dockerRun(
@@ -201,13 +198,13 @@ export function restoreDtr({ topology, facts }: Context, found: Found, install: 
       ...certificateFlags(wanted.dtr),
       ...flagsFor(wanted.dtr, ['--replica-rethinkdb-cache-mb', '--debug']),
     ],
-    // Whether the certificate of the archive or that of the flags counts no source says: without flags it may be neither.
+    // It is undocumented whether the archive's certificate is used, so pass the playbook's certificate explicitly.
     wanted.dtr.certificates?.key,
     ['-i', '--log-driver', 'none'],
   )
-  const file = `${folderOf(found)}/${fileOf('dtr')}`
-  const isRun = (op: Op): boolean => 'exec' in op && op.exec.argv.includes('install')
-  const at = install.run.findIndex(isRun)
+  const file = `${folderOf(source)}/${fileOf('dtr')}`
+  const isInstallCommand = (op: Op): boolean => 'exec' in op && op.exec.argv.includes('install')
+  const at = install.run.findIndex(isInstallCommand)
   const exec: Op = {
     exec: {
       ...command,
@@ -220,19 +217,19 @@ export function restoreDtr({ topology, facts }: Context, found: Found, install: 
     timeoutSeconds: LONG_SECONDS,
     failsOn: FATAL_LINE,
   }
-  const wants: Op = {
-    exec: { argv: ['sh', '-c', WANTED, 'runbook-restore-wanted', folderOf(found)] },
+  const markPending: Op = {
+    exec: { argv: ['sh', '-c', WANTED, 'runbook-restore-wanted', folderOf(source)] },
     timeoutSeconds: 60,
   }
   return {
     ...install,
     id: `restore.dtr@${replica.host}`,
     kind: 'restore.dtr',
-    title: `Restore the registry's metadata from set ${found.set.set} as replica ${replica.id} on ${replica.host}`,
+    title: `Restore the registry's metadata from set ${source.set.set} as replica ${replica.id} on ${replica.host}`,
     run: [
       ...install.run.slice(0, at),
-      fetch(found, 'dtr'),
-      ...(found.set.images?.kind === 'snapshot' ? [wants] : []),
+      fetch(source, 'dtr'),
+      ...(source.set.images?.kind === 'snapshot' ? [markPending] : []),
       exec,
       ...install.run.slice(at + 1),
     ],
@@ -241,20 +238,20 @@ export function restoreDtr({ topology, facts }: Context, found: Found, install: 
   }
 }
 
-/** The metadata was restored on this host, and the snapshot of the images is still to be brought back. */
-export function wantsSnapshot(host: HostName, found: Found): Check {
-  return isKept(host, folderOf(found), 'images.wanted')
+/** Returns the check that the metadata is restored on this host and the image snapshot is still pending. */
+export function wantsSnapshot(host: HostName, source: Found): Check {
+  return isKept(host, folderOf(source), 'images.wanted')
 }
 
-/** The images, where the set has them: behind the metadata, since only then is the replica's volume there. */
+/** Restores the set's images. This follows the metadata restore, which creates the replica's volume. */
 export function restoreImages(
   topology: Topology,
-  found: Found,
+  source: Found,
   replica: ReplicaSpec,
   needs: readonly StepId[],
 ): readonly Step[] {
-  const { images } = found.set
-  const folder = folderOf(found)
+  const { images } = source.set
+  const folder = folderOf(source)
   const done: Check = {
     fact: 'backup.part',
     host: replica.host,
@@ -276,17 +273,17 @@ export function restoreImages(
         ...common,
         id: `restore.images@${replica.host}`,
         kind: 'restore.images',
-        title: `Restore missing images from set ${found.set.set} to where ${replica.host} keeps them`,
+        title: `Restore missing images from set ${source.set.set} to where ${replica.host} keeps them`,
         host: replica.host,
         goal: [done],
         run: [
           {
             exec: {
-              argv: ['sh', '-c', ROOM, 'runbook-restore-room', folder, String(found.imagesMb ?? 0)],
+              argv: ['sh', '-c', ROOM, 'runbook-restore-room', folder, String(source.imagesMb ?? 0)],
             },
             timeoutSeconds: 60,
           },
-          fetch(found, 'images'),
+          fetch(source, 'images'),
           {
             exec: { argv: ['sh', '-c', RESTORE_IMAGES, 'runbook-restore-images', folder, replica.id, place] },
             timeoutSeconds: LONG_SECONDS,
@@ -302,12 +299,12 @@ export function restoreImages(
       ...common,
       id: `restore.snapshot@${host}`,
       kind: 'restore.snapshot',
-      title: `Restore the images from snapshot ${found.set.set}`,
+      title: `Restore the images from snapshot ${source.set.set}`,
       host,
       goal: [done],
       run: [
         {
-          exec: { argv: restore.map(word => word.replaceAll('{set}', found.set.set)) },
+          exec: { argv: restore.map(word => word.replaceAll('{set}', source.set.set)) },
           timeoutSeconds: LONG_SECONDS,
         },
         {
@@ -325,9 +322,8 @@ export function restoreImages(
 }
 
 /**
- * Exactly one is mandatory. Object stores have none: what the archive says of them holds. An export with mount options has one
- * that takes no options, so that the registry comes back on a volume of its own first (see `ontoExport`). Before 2.6 there was no flag for what
- * the archive says, and none was wanted.
+ * Returns the one storage flag that `dtr restore` requires from 2.6 on. Object stores keep the archive's settings.
+ * `restore` takes no NFS mount options, so such an export is attached afterwards by `reconfigure`.
  */
 function storageFlags({ storage, dtr }: Topology): readonly string[] {
   if (storage.kind === 'path') return ['--dtr-storage-volume', storage.path]
@@ -335,10 +331,10 @@ function storageFlags({ storage, dtr }: Topology): readonly string[] {
   return dtr && atLeast(dtr.version, '2.6.0') ? ['--dtr-use-default-storage'] : []
 }
 
-/** The restored registry on its export, where that is mounted with options: `restore` takes none, `reconfigure` does. */
+/** Attaches the restored DTR to an NFS export with mount options, which only `reconfigure` accepts. */
 export function ontoExport({ topology, facts }: Context, restored: Step): readonly Step[] {
   const wanted = wantedOf(topology)
-  const replica = wanted?.dtr.replicas.find(one => one.host === restored.host)
+  const replica = wanted?.dtr.replicas.find(spec => spec.host === restored.host)
   const { storage } = topology
   if (!wanted || !replica || storage.kind !== 'nfs' || storage.options === undefined) return []
   const run = { ...wanted, manager: managerOf(wanted, facts) }

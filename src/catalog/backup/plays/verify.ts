@@ -4,10 +4,10 @@ import { isKept, LEDGER } from '../facts.ts'
 import type { Making } from '../plan.ts'
 import { type BackupSet, fileOf, type PartName, proofOf, setProof } from '../set.ts'
 
-/** Archives of many gigabytes go at the pace of a disk. */
+/** Timeout for operations on archives, which can be many gigabytes. */
 export const LONG_SECONDS = 12 * 3600
 
-/** What managers remember of a set. `restored`: it is none that was made here just now, and does not count as a fresh one. */
+/** Returns the record that managers keep of a set. A `restored` set does not count as a fresh backup. */
 export function recordOf(set: BackupSet, restored?: true): { readonly [key: string]: Json } {
   return {
     set: set.set,
@@ -20,13 +20,13 @@ export function recordOf(set: BackupSet, restored?: true): { readonly [key: stri
   }
 }
 
-/** Reads all of it back; what is not as it must be fails by name. Then every manager is told, so that each can say how old the newest set is. */
-export function verify(making: Making, needs: readonly StepId[]): Step {
-  const { manager, managers, set, spec, folder, registry, open } = making
-  const ledger = recordOf(set)
+/** Returns the step that reads the whole set back, verifies it, and records it on every manager. */
+export function verify(backup: Making, needs: readonly StepId[]): Step {
+  const { manager, managers, set, spec, folder, registry, open } = backup
+  const record = recordOf(set)
   const hosts: { readonly [part in PartName]: HostName } = {
     papers: manager,
-    swarm: making.swarmHost ?? manager,
+    swarm: backup.swarmHost ?? manager,
     ucp: manager,
     dtr: registry?.replica.host ?? manager,
     images: registry?.replica.host ?? open?.host ?? manager,
@@ -55,7 +55,7 @@ export function verify(making: Making, needs: readonly StepId[]): Step {
       },
       ...managers.map((on): Op => ({
         write: `${LEDGER}/${set.set}.json`,
-        content: `${JSON.stringify(ledger)}\n`,
+        content: `${JSON.stringify(record)}\n`,
         mode: '0600',
         on,
       })),
