@@ -7,10 +7,7 @@ import { admin, type Wanted } from './questions.ts'
 
 const JOBS = '/api/v0/jobs?action=metadatastoremigration&worker=any&running=any'
 
-/**
- * After an upgrade to 2.6 the registry links its blobs anew, by a job of its own without which they cannot be told from garbage. It is tried three
- * times, and an upgrade restarts those who work on it.
- */
+/** Status of the job that relinks blobs after an upgrade to 2.6. Another upgrade would interrupt the job. */
 export const blobLinks: Fact<{ readonly done: boolean }> = {
   name: 'dtr.bloblinks',
   about:
@@ -31,7 +28,6 @@ export const blobLinks: Fact<{ readonly done: boolean }> = {
   },
 }
 
-/** See `blobLinks`, as a replica tells it. */
 export function linksAreDone(wanted: Wanted, replica: ReplicaSpec): Check {
   return { ...ask(blobLinks, replica.host, admin(wanted, replica)), is: { done: true } }
 }

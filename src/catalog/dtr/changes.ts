@@ -15,148 +15,150 @@ import type { Json } from '../../plan/step.ts'
 import type { StorageSpec } from '../../playbook/topology.ts'
 import { atLeast } from '../../plan/version.ts'
 
-/** What is to be done about a registry that is there, beside starting, installing and joining. Made once, from playbook and facts. */
+/** Changes that an existing registry needs, other than starts, installs and joins. */
 export interface Changes {
   readonly census: Members
   readonly diagnosis: Diagnosis
-  /** A registry is there and does not tell its settings, as one without its majority: whether they differ shows when it is back. */
-  readonly isUntold: boolean
-  /** Members that cannot come back by themselves and go first, in the order they go. */
+  /** True if the registry exists but its settings cannot be read, for example after a loss of quorum. */
+  readonly areSettingsUnreadable: boolean
+  /** Unhealthy members to remove before any replica joins, in order of removal. */
   readonly broken: readonly SeenMember[]
-  /** Healthy members that go before the joins, since a planned replica needs their host. */
-  readonly inTheWay: readonly SeenMember[]
-  /** Healthy members that go when all is joined. */
+  /** Healthy members to remove before the joins, because a new replica needs their host. */
+  readonly blockingMembers: readonly SeenMember[]
+  /** Healthy members to remove after all new replicas have joined. */
   readonly leavers: readonly SeenMember[]
-  /** Parts the database does not know, that may be destroyed. */
+  /** Leftover replicas that are not database members and may be destroyed. */
   readonly strays: readonly Stray[]
-  /** Members and strays the playbook does not know and nobody asked to be rid of. */
-  readonly unasked: readonly (SeenMember | Stray)[]
-  /** From the version that runs to the one that is wanted; undefined when nothing runs. */
+  /** Replicas that the playbook neither lists nor marks for removal. */
+  readonly unlistedReplicas: readonly (SeenMember | Stray)[]
+  /** Upgrade path to the playbook's version; undefined if no replica is installed. */
   readonly way: UpgradePath | undefined
-  /** The client name is another one than the playbook's, or may be. */
-  readonly renames: boolean
-  /** The web certificate is another one than the playbook's, or may be. */
-  readonly recertifies: boolean
-  /** Planned replicas that listen on other ports than planned: as they are now. */
+  /** True if the external host name differs from the playbook or cannot be read. */
+  readonly changesHostName: boolean
+  /** True if the web certificate differs from the playbook or cannot be read. */
+  readonly changesCertificate: boolean
+  /** Replicas whose ports differ from the playbook, with their current ports. */
   readonly moved: readonly { readonly id: string; readonly httpPort: number; readonly httpsPort: number }[]
-  /**
-   * Storage moves to another back end to which the operator says he has copied the blobs. Off a replica's own disk it does so 'first': no other
-   * reaches what is there, so nobody may join before. Else 'last'.
-   */
-  readonly migrates: 'first' | 'last' | undefined
-  /** Members that do not reach the object store of a registry that is still empty: it is set anew before anything else, and they get well. */
-  readonly unstored: readonly string[]
-  /** A replica mounts its NFS export with other options than the playbook's. One that is still to join gets those that are there. */
-  readonly remounts: boolean
-  /** UCP gets certificates of an authority that the registry does not trust yet. */
+  /** When to switch the storage back end. Local disks go 'first': new replicas could not read their images. */
+  readonly migrationOrder: 'first' | 'last' | undefined
+  /** Ids of members that cannot reach the object store of an empty registry. Setting the store again fixes them. */
+  readonly idsWithoutStorage: readonly string[]
+  /** True if a replica's NFS mount options differ from the playbook. */
+  readonly changesMountOptions: boolean
+  /** Order in which UCP managers get certificates from a new CA, or the reason why that is impossible. */
   readonly renewal: Renewal | NoRenewal | undefined
-  /** The manager that it asks who its users are is to leave. */
+  /** True if the UCP manager that authenticates DTR's users is about to be removed. */
   readonly losesItsManager: boolean
 }
 
-/** The code whose acceptance says: the blobs are copied, switch and keep the metadata. */
+/** Finding code that the operator accepts to confirm that the images were copied to the new storage. */
 export const STORAGE_DIFFERS = 'RB0858'
 
-/** Pure: playbook and facts in. */
 export function changesOf(wanted: Wanted, facts: Facts): Changes {
   const { topology, dtr } = wanted
-  const census = membersOf(wanted, facts)
-  const planned = (id: string): boolean => dtr.replicas.some(one => one.id === id)
-  const named = (id: string): boolean => topology.absent?.replicas.includes(id) === true
-  const goes = (id: string): boolean => named(id) || (topology.prune === true && !planned(id))
-  const { members, strays } = census
+  const membership = membersOf(wanted, facts)
+  const isPlanned = (id: string): boolean => dtr.replicas.some(replica => replica.id === id)
+  const isListedAbsent = (id: string): boolean => topology.absent?.replicas.includes(id) === true
+  const isToBeRemoved = (id: string): boolean =>
+    isListedAbsent(id) || (topology.prune === true && !isPlanned(id))
+  const { members, strays } = membership
   const broken = members.filter(
-    one =>
-      one.state !== 'healthy' && (goes(one.id) || (['ghost', 'half'].includes(one.state) && planned(one.id))),
+    member =>
+      member.state !== 'healthy' &&
+      (isToBeRemoved(member.id) || (['ghost', 'half'].includes(member.state) && isPlanned(member.id))),
   )
-  const leaving = members.filter(one => one.state === 'healthy' && goes(one.id) && !planned(one.id))
-  const needsHost = (one: SeenMember): boolean =>
-    dtr.replicas.some(replica => replica.host === one.host && replica.id !== one.id)
-  const settings = census.witness && answerTo(askSettings(wanted, census.witness), facts)
-  const isUntold = settings === undefined && census.carried.some(({ containers }) => containers > 0)
-  const through = census.witness ?? donorOf(wanted, facts)
+  const leaving = members.filter(
+    member => member.state === 'healthy' && isToBeRemoved(member.id) && !isPlanned(member.id),
+  )
+  const needsHost = (candidate: SeenMember): boolean =>
+    dtr.replicas.some(replica => replica.host === candidate.host && replica.id !== candidate.id)
+  const settings = membership.witness && answerTo(askSettings(wanted, membership.witness), facts)
+  const areSettingsUnreadable =
+    settings === undefined && membership.carried.some(({ containers }) => containers > 0)
+  const through = membership.witness ?? donorOf(wanted, facts)
   const accepted = topology.accepts?.some(({ code }) => code === STORAGE_DIFFERS) === true
   const isElsewhere = differs(topology.storage, settings)
   return {
-    census,
-    isUntold,
-    diagnosis: diagnose(census),
+    census: membership,
+    areSettingsUnreadable,
+    diagnosis: diagnose(membership),
     broken,
-    inTheWay: leaving.filter(needsHost),
-    leavers: leaving.filter(one => !needsHost(one)),
-    strays: strays.filter(one => named(one.id) || topology.prune === true),
-    unasked: [
-      ...members.filter(one => !planned(one.id) && !goes(one.id)),
-      ...strays.filter(one => !planned(one.id) && !goes(one.id)),
+    blockingMembers: leaving.filter(needsHost),
+    leavers: leaving.filter(member => !needsHost(member)),
+    strays: strays.filter(stray => isListedAbsent(stray.id) || topology.prune === true),
+    unlistedReplicas: [
+      ...members.filter(member => !isPlanned(member.id) && !isToBeRemoved(member.id)),
+      ...strays.filter(stray => !isPlanned(stray.id) && !isToBeRemoved(stray.id)),
     ],
-    way: census.version === undefined ? undefined : upgradePath(census.version, dtr.version, census.newest),
-    renames: isUntold || isOther(settings?.host, clientName(dtr.externalUrl)),
-    recertifies:
+    way:
+      membership.version === undefined
+        ? undefined
+        : upgradePath(membership.version, dtr.version, membership.newest),
+    changesHostName: areSettingsUnreadable || isOther(settings?.host, clientName(dtr.externalUrl)),
+    changesCertificate:
       dtr.certificates !== undefined &&
-      (isUntold || isOther(settings?.certificate, dtr.certificates.cert.sha256)),
-    moved: dtr.replicas.flatMap(one => {
-      const now = members.find(seen => seen.id === one.id)
-      if (now?.httpsPort === undefined || now.httpPort === undefined) return []
-      return now.httpsPort === one.httpsPort && now.httpPort === one.httpPort
+      (areSettingsUnreadable || isOther(settings?.certificate, dtr.certificates.cert.sha256)),
+    moved: dtr.replicas.flatMap(replica => {
+      const current = members.find(observed => observed.id === replica.id)
+      if (current?.httpsPort === undefined || current.httpPort === undefined) return []
+      return current.httpsPort === replica.httpsPort && current.httpPort === replica.httpPort
         ? []
-        : [{ id: one.id, httpPort: now.httpPort, httpsPort: now.httpsPort }]
+        : [{ id: replica.id, httpPort: current.httpPort, httpsPort: current.httpsPort }]
     }),
-    migrates:
-      accepted && isElsewhere && mayMigrate(census.version ?? dtr.version, topology.storage)
+    migrationOrder:
+      accepted && isElsewhere && mayMigrate(membership.version ?? dtr.version, topology.storage)
         ? settings?.storage?.kind === 'local'
           ? 'first'
           : 'last'
         : undefined,
-    unstored:
+    idsWithoutStorage:
       isObjectStore(topology.storage) && settings?.empty
         ? withoutStorage(topology, facts).map(({ id }) => id)
         : [],
-    remounts:
+    changesMountOptions:
       settings?.storage !== undefined &&
       !isElsewhere &&
-      dtr.replicas.some(one => {
-        const mounted = mountsAs(topology.storage, one)
-        const seen = mounted && answerTo(mounted, facts)
-        return mounted !== undefined && seen !== null && contradicts(mounted.is, seen)
+      dtr.replicas.some(replica => {
+        const mounted = mountsAs(topology.storage, replica)
+        const observed = mounted && answerTo(mounted, facts)
+        return mounted !== undefined && observed !== null && contradicts(mounted.is, observed)
       }),
     renewal: renewalOf(wanted, through, facts),
     losesItsManager: losesItsManager(wanted, through, facts),
   }
 }
 
-/** The registry tells something, and another than the playbook wants. */
-function isOther(now: string | undefined, wanted: string): boolean {
-  return now !== undefined && now !== '' && now !== wanted
+function isOther(current: string | undefined, wanted: string): boolean {
+  return current !== undefined && current !== '' && current !== wanted
 }
 
-/** The registry keeps its images elsewhere. An empty one may still be given another object store: there is nothing to lose. */
+/** True if the registry uses other storage than `to`. An empty registry may freely change its object store. */
 export function differs(
-  to: StorageSpec,
+  target: StorageSpec,
   settings: Partial<Pick<Settings, 'storage' | 'empty'>> | null | undefined,
 ): boolean {
-  const now = settings?.storage
-  if (!now || isSamePlace(to, now)) return false
-  return !(isObjectStore(to) && !['nfs', 'path'].includes(now.kind) && settings.empty)
+  const current = settings?.storage
+  if (!current || isSamePlace(target, current)) return false
+  return !(isObjectStore(target) && !['nfs', 'path'].includes(current.kind) && settings.empty)
 }
 
-/** The registry is set to keep its images where the playbook says. */
-export function isSamePlace(to: StorageSpec, now: Storage): boolean {
-  return matches(sameWords(exactStorage(to)), sameWords(now))
+export function isSamePlace(target: StorageSpec, current: Storage): boolean {
+  return matches(sameWords(exactStorage(target)), sameWords(current))
 }
 
-/** The same place in the same words, however it was written: 'a/b', 'minio:9000', and no folder or endpoint where the default one is named. */
+/** Normalizes storage settings for comparison: removes outer slashes, URL schemes and default ports. */
 function sameWords(storage: { readonly [name: string]: Json }): { readonly [name: string]: Json } {
-  const bare = (value: Json): string => shown(value).replace(/^\/+|\/+$/g, '')
-  const plain: { readonly [name: string]: (value: Json) => string } = {
-    rootdirectory: bare,
-    path: bare,
-    // Names of servers have no case, folders have.
+  const trimSlashes = (value: Json): string => shown(value).replace(/^\/+|\/+$/g, '')
+  const normalizers: { readonly [name: string]: (value: Json) => string } = {
+    rootdirectory: trimSlashes,
+    path: trimSlashes,
+    // Server names are case-insensitive, but paths are not.
     url: value =>
-      bare(value).replace(/^nfs:\/\/[^/]+/i, server => server.toLowerCase().replace(/[[\]]/g, '')),
+      trimSlashes(value).replace(/^nfs:\/\/[^/]+/i, server => server.toLowerCase().replace(/[[\]]/g, '')),
     regionendpoint: value => {
-      const said = shown(value).toLowerCase()
-      const port = said.startsWith('http:') ? /:80$/ : /:443$/
-      const server = bare(said.replace(/^https?:\/\//, '')).replace(port, '')
+      const endpoint = shown(value).toLowerCase()
+      const port = endpoint.startsWith('http:') ? /:80$/ : /:443$/
+      const server = trimSlashes(endpoint.replace(/^https?:\/\//, '')).replace(port, '')
       return AMAZON.test(server) ? '' : server
     },
   }
@@ -164,30 +166,29 @@ function sameWords(storage: { readonly [name: string]: Json }): { readonly [name
     ...(storage['kind'] === 's3' && { regionendpoint: '' }),
     ...('bucket' in storage && { rootdirectory: '' }),
     ...Object.fromEntries(
-      Object.entries(storage).map(([name, value]) => [name, plain[name]?.(value) ?? value]),
+      Object.entries(storage).map(([name, value]) => [name, normalizers[name]?.(value) ?? value]),
     ),
   }
 }
 
-/** What is meant without an endpoint: the one of the region, which is compared by itself. */
+/** Matches AWS endpoints, which are equivalent to setting no endpoint. */
 const AMAZON = /(^|\.)amazonaws\.com(\.cn)?$/
 
-/** Set through the API, not by a flag. */
 function isObjectStore({ kind }: StorageSpec): boolean {
   return !['local', 'path', 'nfs'].includes(kind)
 }
 
-/** The first version that can be told to keep its tags, by --storage-migrated or keep_metadata; a switch below erases them all. */
-export function keepsFrom(to: StorageSpec): string {
-  return isObjectStore(to) ? '2.6.6' : '2.6.4'
+/** Returns the first DTR version that can switch to this storage without erasing all tags. */
+export function keepsFrom(target: StorageSpec): string {
+  return isObjectStore(target) ? '2.6.6' : '2.6.4'
 }
 
-/** The switch can keep the tags. From 'local' storage there is no flag that leads back to it. */
-export function mayMigrate(version: string, to: StorageSpec): boolean {
-  return to.kind !== 'local' && atLeast(version, keepsFrom(to))
+/** True if DTR can switch to this storage and keep its tags. No flag allows that for local storage. */
+export function mayMigrate(version: string, target: StorageSpec): boolean {
+  return target.kind !== 'local' && atLeast(version, keepsFrom(target))
 }
 
-/** `dtr.example.com:4443` of `https://dtr.example.com:4443`, as the registry keeps it. */
+/** Converts `https://dtr.example.com:4443` to `dtr.example.com:4443`, the form that DTR stores. */
 export function clientName(url: string): string {
   return plainName(url.replace(/^https:\/\//, ''))
 }

@@ -6,10 +6,7 @@ import { FRESH_SECONDS } from './clusterStatus.ts'
 import { find } from './find.ts'
 import type { Wanted } from './questions.ts'
 
-/**
- * Members report themselves with the time of their own clock, and how old that is another one's clock says: where one is far off, members that
- * are well look lost. Nothing else can be said of them then.
- */
+/** Reports hosts with clock skew. Skew makes health reports look stale, so healthy members would look lost. */
 export function clocksApart({ dtr }: Wanted, { carried }: Members, facts: Facts): readonly Finding[] {
   if (carried.length === 0) return []
   const hosts = dtr.replicas.map(({ host }) => host)
@@ -17,8 +14,8 @@ export function clocksApart({ dtr }: Wanted, { carried }: Members, facts: Facts)
     find(
       'RB0897',
       ['hosts', host],
-      `the clock of ${host} is about ${showOff(seconds)}: which members of the registry are well cannot be told`,
-      `set it right and see that NTP runs there: chronyc makestep, timedatectl status`,
+      `the clock of ${host} is about ${showOff(seconds)}, so the health of the DTR replicas cannot be determined`,
+      `correct the clock on that host and check that NTP is running: chronyc makestep, timedatectl status`,
       host,
     ),
   )

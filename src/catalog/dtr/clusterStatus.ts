@@ -1,34 +1,27 @@
 import type { Json } from '../../plan/step.ts'
 import { isObject, member, objectOf, type OrRefused, parseJson } from '../os/text.ts'
 
-/**
- * A self-report older than this counts as stale (inferred: replicas report a few times a minute; the tool itself complains
- * with "Replica reported health too long ago").
- */
+/** Age at which a health report is stale. Inferred: replicas report a few times a minute. */
 export const FRESH_SECONDS = 180
 
-/** One member as the database knows it. */
+/** State of one replica according to the DTR database. */
 export type Member = {
-  /** Its last report says OK. */
+  /** True if the replica's last health report is "OK". */
   readonly ok: boolean
-  /** That report is not older than FRESH_SECONDS by the clock of the host that was asked, nor from its future. */
+  /** True if the time of the last health report is within FRESH_SECONDS of the queried host's clock. */
   readonly fresh: boolean
   readonly readonly: boolean
-  /** Its database server is among those that the one that was asked sees now. */
+  /** True if the replica's RethinkDB server is connected to the cluster. */
   readonly present: boolean
-  /** No table lacks a copy on it. A join that broke off before the database was reconfigured leaves a member without any. */
+  /** True if the replica has a copy of every table. An interrupted join can leave a member without copies. */
   readonly copies?: boolean
 }
 
-/** It reported itself well and lately, and its server is there. */
 export function isWell(member: Member | undefined): boolean {
   return member?.ok === true && member.fresh && member.present
 }
 
-/**
- * What one replica says of the whole cluster. Nothing in it changes by itself while all is well.
- * `whole`: every member ok and fresh, every table ready and with a copy on each, everybody connected, no issue.
- */
+/** Cluster status as reported by one replica. `whole` is true if all members and tables are healthy. */
 export type Cluster = {
   readonly members: { readonly [id: string]: Member }
   readonly ids: readonly string[]
@@ -42,29 +35,26 @@ export type Cluster = {
   readonly whole: boolean
 }
 
-/**
- * Reads the output of `clusterScript`: seconds since 1970, the document, the status code.
- * A status other than 200 is an answer too: `{code}`. Undefined for anything cut short or not understood.
- */
+/** Parses the output of `clusterStatusScript`. Returns `{code}` for an HTTP error and undefined for malformed output. */
 export function readClusterStatus(stdout: string): OrRefused<Cluster> | undefined {
-  const found = /^(\d{9,})\n([\s\S]*)\n(\d{3})\n?$/.exec(stdout)
-  if (found?.[1] === undefined || found[2] === undefined || found[3] === undefined) return undefined
-  if (found[3] !== '200') return { code: Number(found[3]) }
-  const document = parseJson(found[2])
+  const match = /^(\d{9,})\n([\s\S]*)\n(\d{3})\n?$/.exec(stdout)
+  if (match?.[1] === undefined || match[2] === undefined || match[3] === undefined) return undefined
+  if (match[3] !== '200') return { code: Number(match[3]) }
+  const document = parseJson(match[2])
   const health = member(document, 'replica_health')
   if (!isObject(health)) return undefined
-  return cluster(document, health, Number(found[1]))
+  return cluster(document, health, Number(match[1]))
 }
 
-/** How long ago each member last reported itself, by the clock of the host that was asked; null for one without a readable time. */
+/** Each member's last health report and its age, which is null if the timestamp is unreadable. */
 export type Reports = {
   readonly [id: string]: { readonly ageSeconds: number | null; readonly says: Json }
 }
 
-/** A status other than 200 is no answer, nor is anything cut short. */
+/** Parses health reports from the output of `clusterStatusScript`. Returns undefined unless the HTTP status is 200. */
 export function readReports(stdout: string): Reports | undefined {
-  const found = /^(\d{9,})\n([\s\S]*)\n200\n?$/.exec(stdout)
-  const document = found?.[2] === undefined ? undefined : parseJson(found[2])
+  const match = /^(\d{9,})\n([\s\S]*)\n200\n?$/.exec(stdout)
+  const document = match?.[2] === undefined ? undefined : parseJson(match[2])
   const health = member(document, 'replica_health')
   if (!isObject(health)) return undefined
   const stamps = member(document, 'replica_timestamp')
@@ -74,7 +64,7 @@ export function readReports(stdout: string): Reports | undefined {
       .map(id => {
         const stamp = member(stamps, id)
         const atMs = typeof stamp === 'string' ? Date.parse(stamp) : Number.NaN
-        const ageSeconds = Number.isNaN(atMs) ? null : Math.round(Number(found?.[1]) - atMs / 1000)
+        const ageSeconds = Number.isNaN(atMs) ? null : Math.round(Number(match?.[1]) - atMs / 1000)
         return [id, { ageSeconds, says: health[id] ?? '' }]
       }),
   )
@@ -90,38 +80,42 @@ function cluster(
   const tables = member(document, 'rethink_system_tables')
   const ids = Object.keys(health).sort()
   const servers = list(member(tables, 'server_status'))
-  const names = new Set(servers.map(one => member(one, 'name')))
-  const placed = copiesOf(tables)
+  const names = new Set(servers.map(server => member(server, 'name')))
+  const serversPerTable = copiesOf(tables)
   const members = Object.fromEntries(
     ids.map(id => {
-      const seen: Member = {
+      const status: Member = {
         ok: health[id] === 'OK',
         fresh: isFresh(member(stamps, id), nowSeconds),
         readonly: member(readonly, id) === true,
         present: names.has(`dtr_rethinkdb_${id}`),
-        copies: placed.every(servers => servers.has(`dtr_rethinkdb_${id}`)),
+        copies: serversPerTable.every(servers => servers.has(`dtr_rethinkdb_${id}`)),
       }
-      return [id, seen]
+      return [id, status]
     }),
   )
-  const healthy = Object.values(members).filter(one => one.ok && one.fresh).length
-  const statuses = list(member(tables, 'table_status')).map(one => member(one, 'status'))
-  // No table at all is no answer, and no answer is never "ready".
-  const tablesReady = statuses.length > 0 && statuses.every(one => member(one, 'all_replicas_ready') === true)
-  const writable = statuses.length > 0 && statuses.every(one => member(one, 'ready_for_writes') === true)
-  // A server that is gone is missing from the list, so the number counts as well as what those present say.
+  const healthy = Object.values(members).filter(entry => entry.ok && entry.fresh).length
+  const statuses = list(member(tables, 'table_status')).map(entry => member(entry, 'status'))
+  // An empty table list means that the status is unknown, so it does not count as ready.
+  const tablesReady =
+    statuses.length > 0 && statuses.every(status => member(status, 'all_replicas_ready') === true)
+  const writable =
+    statuses.length > 0 && statuses.every(status => member(status, 'ready_for_writes') === true)
+  // A disconnected server is missing from the list, so the number of servers must be checked too.
   const connected =
     servers.length >= ids.length &&
-    servers.every(one =>
-      Object.values(objectOf(member(member(one, 'network'), 'connected_to'))).every(value => value === true),
+    servers.every(server =>
+      Object.values(objectOf(member(member(server, 'network'), 'connected_to'))).every(
+        value => value === true,
+      ),
     )
-  // The guide's sample has it at the top, the schema among the tables: read both, say each once.
+  // DTR's guide shows `current_issues` at the top level and its API schema among the tables, so read both.
   const issues = [
     ...new Set(
       [...list(member(document, 'current_issues')), ...list(member(tables, 'current_issues'))].map(issueText),
     ),
   ]
-  const isCopied = Object.values(members).every(one => one.copies)
+  const isCopied = Object.values(members).every(entry => entry.copies)
   const whole =
     ids.length > 0 && healthy === ids.length && tablesReady && isCopied && connected && issues.length === 0
   return {
@@ -138,17 +132,17 @@ function cluster(
   }
 }
 
-/** The servers that have a copy of each table, by their configuration; where that is not told, by their state. */
+/** Returns the servers that hold each table, from `table_config` or else from `table_status`. */
 function copiesOf(tables: Json | undefined): readonly ReadonlySet<Json | undefined>[] {
   const servers = (shard: Json): readonly (Json | undefined)[] =>
-    list(member(shard, 'replicas')).map(one => (isObject(one) ? one['server'] : one))
-  const of = (name: string): readonly ReadonlySet<Json | undefined>[] =>
+    list(member(shard, 'replicas')).map(entry => (isObject(entry) ? entry['server'] : entry))
+  const serversFrom = (name: string): readonly ReadonlySet<Json | undefined>[] =>
     list(member(tables, name))
       .map(table => list(member(table, 'shards')))
       .filter(shards => shards.length > 0)
       .map(shards => new Set(shards.flatMap(servers)))
-  const configured = of('table_config')
-  return configured.length > 0 ? configured : of('table_status')
+  const configured = serversFrom('table_config')
+  return configured.length > 0 ? configured : serversFrom('table_status')
 }
 
 function isFresh(stamp: Json | undefined, nowSeconds: number): boolean {

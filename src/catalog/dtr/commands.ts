@@ -5,7 +5,7 @@ import { flagsFor } from '../ucp/commands.ts'
 import { caFrom } from '../ucp/facts.ts'
 import { runScript } from './scripts.ts'
 
-/** Every vendor command used here: where it is documented and for which versions. A test holds the builders against it. */
+/** The DTR commands and API calls used here, with sources and versions. A test checks the builders against the list. */
 export const commands = [
   {
     name: 'install',
@@ -123,17 +123,17 @@ export const commands = [
   },
 ] as const
 
-/** Suggested limit of one install or join (inferred): seen are 100 to 183 s without pulls. */
+/** Timeout of one install or join. Observed runs took 100 to 183 s, excluding image pulls. */
 export const RUN_LIMIT_SECONDS = 1800
 
-/** Where UCP answers a bootstrapper: one manager's own address. Through a balancer runs broke with 504. */
+/** Returns a manager's direct URL. Bootstrapper runs through a load balancer have failed with HTTP 504. */
 export function ucpUrl(topology: Topology, ucp: UcpSpec, manager: HostName): string {
   const address = topology.hosts[manager]?.address ?? manager
   const host = address.includes(':') ? `[${address}]` : address
   return `https://${host}${ucp.controllerPort === 443 ? '' : `:${ucp.controllerPort}`}`
 }
 
-/** What install and join need beside the replica itself. */
+/** Settings that every command of the bootstrapper (DTR's installer image) needs. */
 export interface Run {
   readonly topology: Topology
   readonly ucp: UcpSpec
@@ -141,7 +141,6 @@ export interface Run {
   readonly manager: HostName
 }
 
-/** Creates a registry of one replica on its own host. */
 export function installCommand(run: Run, replica: ReplicaSpec): Command {
   const { dtr, topology } = run
   return bootstrapper(run, replica, 'install', [
@@ -154,28 +153,32 @@ export function installCommand(run: Run, replica: ReplicaSpec): Command {
   ])
 }
 
-/** Flags of `join` that `install` does not know. */
+/** Flags that `join` accepts and `install` rejects. */
 const JOIN_ONLY = ['--skip-network-test', '--unsafe-join']
-/** A flag of `upgrade` alone, from 2.8 on: how long a very large database may take to start. */
+/** Flag of `upgrade` (DTR 2.8 and later) that sets how long to wait for a large database to start. */
 const MAX_WAIT = '--max-wait'
 
-/** Adds a replica through the database of a healthy one. Storage and settings are inherited, but for what each replica has of its own. */
+/** Builds the command that adds a replica. The new replica inherits storage and settings from `donor`. */
 export function joinCommand(run: Run, replica: ReplicaSpec, donor: ReplicaSpec): Command {
-  const own = flagsFor(run.dtr, [...JOIN_ONLY, '--replica-rethinkdb-cache-mb', '--debug'])
-  return bootstrapper(run, replica, 'join', ['--existing-replica-id', donor.id, ...ports(replica), ...own])
+  const joinFlags = flagsFor(run.dtr, [...JOIN_ONLY, '--replica-rethinkdb-cache-mb', '--debug'])
+  return bootstrapper(run, replica, 'join', [
+    '--existing-replica-id',
+    donor.id,
+    ...ports(replica),
+    ...joinFlags,
+  ])
 }
 
-/** Takes one member out of the database and clears its node, through `donor`, which is another one. */
+/** Builds the command that removes replica `id` from the database and its node. `donor` must be another replica. */
 export function removeCommand(run: Run, donor: ReplicaSpec, id: string): Command {
   return dockerRun(run, 'remove', ['--existing-replica-id', donor.id, '--replica-ids', id])
 }
 
-/** Deletes containers and volumes of one id without telling any database. */
+/** Builds the command that deletes a replica's containers and volumes without updating the database. */
 export function destroyCommand(run: Run, id: string): Command {
   return dockerRun(run, 'destroy', ['--replica-id', id])
 }
 
-/** Replaces all replicas, one after the other, by those of the image's version. */
 export function upgradeCommand(run: Run, donor: ReplicaSpec): Command {
   return dockerRun(run, 'upgrade', ['--existing-replica-id', donor.id, ...maxWait(run.dtr)])
 }
@@ -184,7 +187,7 @@ function maxWait(dtr: DtrSpec): readonly string[] {
   return atLeast(dtr.version, '2.8.0') ? flagsFor(dtr, [MAX_WAIT]) : []
 }
 
-/** What the playbook has an upgrade wait for a database beyond the usual; it is written as Go does, '1h30m'. */
+/** Converts the playbook's `--max-wait` flag, a Go duration such as '1h30m', to seconds. */
 export function maxWaitSeconds(dtr: DtrSpec): number {
   const units: { readonly [unit: string]: number } = { h: 3600, m: 60, s: 1 }
   const parts = [
@@ -195,7 +198,7 @@ export function maxWaitSeconds(dtr: DtrSpec): number {
   return parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (units[unit] ?? 0), 0)
 }
 
-/** Changes settings of the registry, or of the one replica that is named. With `key` the certificate's key goes along. */
+/** Builds the command that changes DTR's settings. `key` is the private key of the web certificate. */
 export function reconfigureCommand(
   run: Run,
   replica: ReplicaSpec,
@@ -205,14 +208,14 @@ export function reconfigureCommand(
   return dockerRun(run, 'reconfigure', ['--existing-replica-id', replica.id, ...flags], key)
 }
 
-/** Keeps one replica with its data and drops all others; their volumes stay, since there is no `--prune`. */
+/** Builds the command that drops all replicas except `survivor`. Without `--prune`, their volumes are kept. */
 export function repairCommand(run: Run, survivor: ReplicaSpec): Command {
-  // It may make the overlay anew, and beside install it is the only command that can be told where.
+  // A repair may recreate the overlay network, so it needs the configured subnet.
   const subnet = flagsFor(run.dtr, ['--overlay-subnet'])
   return dockerRun(run, 'emergency-repair', ['--existing-replica-id', survivor.id, '--yes', ...subnet])
 }
 
-/** Verbs that make a replica on its own host, where the script clears what an interrupted run of ours left. */
+/** Wraps `install` or `join` in a script that first cleans up after an interrupted run. */
 function bootstrapper(
   run: Run,
   replica: ReplicaSpec,
@@ -226,17 +229,14 @@ function bootstrapper(
   return { ...command, argv: [...script, ...command.argv] }
 }
 
-/**
- * Login and the certificate's key go by environment. The key's variable was renamed in print with the product: both are set, the tool reads
- * its own (unconfirmed which).
- */
+/** Builds a bootstrapper command, with secrets in the environment. Sets DTR_KEY and MSR_KEY: the vendor renamed it. */
 export function dockerRun(
   { topology, ucp, dtr, manager }: Run,
   verb: string,
   flags: readonly Value[],
   key?: { readonly secret: string },
-  /** For docker itself: '-i', '--log-driver none'. */
-  more: readonly string[] = [],
+  /** Extra flags for `docker run`, such as '-i'. */
+  dockerFlags: readonly string[] = [],
 ): Command {
   const env = {
     UCP_USERNAME: ucp.adminUsername,
@@ -248,7 +248,7 @@ export function dockerRun(
       'docker',
       'run',
       '--rm',
-      ...more,
+      ...dockerFlags,
       ...Object.keys(env).flatMap(name => ['-e', name]),
       dtr.image,
       verb,
@@ -262,7 +262,7 @@ export function dockerRun(
   }
 }
 
-/** The name in `docker node ls` is what the host calls itself, and the tool accepts nothing else. */
+/** The bootstrapper only accepts the node name from `docker node ls`, which is the machine's hostname. */
 function nodeName(host: HostName): Value {
   return { fact: { fact: 'os.machine', host }, pick: 'hostname' }
 }
@@ -271,12 +271,12 @@ function ports({ httpPort, httpsPort }: ReplicaSpec): readonly string[] {
   return ['--replica-http-port', String(httpPort), '--replica-https-port', String(httpsPort)]
 }
 
-/** The web certificate of its own; its key goes by environment. Without it DTR makes one for itself. */
+/** Returns the flags for a custom web certificate. Without them, DTR generates a certificate. */
 export function certificateFlags({ certificates }: DtrSpec): readonly Value[] {
   return certificates ? ['--dtr-ca', certificates.ca, '--dtr-cert', certificates.cert] : []
 }
 
-/** Flags by which a registry that runs is put on an export, its tags kept. */
+/** Returns the flags that move a running registry to an NFS export and keep its tags. */
 export function exportFlags({ url, options }: Extract<StorageSpec, { kind: 'nfs' }>): readonly string[] {
   return [
     '--nfs-storage-url',
@@ -286,7 +286,7 @@ export function exportFlags({ url, options }: Extract<StorageSpec, { kind: 'nfs'
   ]
 }
 
-/** Object stores have no flags: they are set over the API while the registry is empty. */
+/** Object stores have no flags: they are configured through the API while the registry is empty. */
 function storageFlags({ storage }: Topology): readonly string[] {
   if (storage.kind === 'path') return ['--dtr-storage-volume', storage.path]
   if (storage.kind !== 'nfs') return []

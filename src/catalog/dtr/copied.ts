@@ -5,21 +5,18 @@ import { fieldsOf, member, textArg } from '../os/text.ts'
 import { directTarget } from '../storage/target.ts'
 import type { Storage } from './settings.ts'
 
-/**
- * Whether images that a person has copied are where the registry is to find them. Told where both storages are seen as folders: what the
- * registry has mounted at /storage now, and a path or an NFS export. The order of its folders
- * does not matter: every file must be there in the same size. Files of uploads that were never ended, and our markers, are no images.
- */
+/** Checks that the operator copied all images to a new path or NFS export, by comparing file names and sizes. */
 
-/** Sums up `n SIZE NAME` of the new storage, then `o SIZE NAME` of the old one. Where some of the old one could not be read nothing is told. */
+/** Awk program that counts missing files. Input lines: `n SIZE NAME` (new storage), then `o SIZE NAME` (old). */
 const SUM = `$1 == "n" { have[$3] = $2; next }
 $1 == "unread" { unread = 1; next }
 { looked++; if (have[$3] != $2) { missing++; if (first == "") first = $3 } }
 END { if (unread) exit 1; printf "looked=%d\\nmissing=%d\\nfirst=%s\\nend=1\\n", looked, missing, first }`
 
 /**
- * Words: MOST|all ID path|nfs PATH, or SERVER EXPORT OPTIONS. An export is mounted read-only in a mount namespace of its own, over /mnt: the
- * host never sees it. Exit 3: the new folder is not there; 32: mount's own "mount failed".
+ * Compares the old storage with the new one. An NFS export is mounted read-only in a private mount namespace.
+ * Arguments: LIMIT (a number or 'all'), ID, then 'path' PATH or 'nfs' SERVER EXPORT OPTIONS.
+ * Exits with 3 if the new folder is missing and with 32 if the mount fails.
  */
 export const copiedScript = `most=$1 id=$2; shift 2
 old=$(docker inspect --format '{{range .Mounts}}{{if eq .Destination "/storage"}}{{.Source}}{{end}}{{end}}' "dtr-registry-$id") || exit
@@ -48,15 +45,14 @@ function quoted(text: string): string {
   return `'${text.replaceAll("'", String.raw`'\''`)}'`
 }
 
-/** So many files are looked at when a plan is made; all of them right before the switch. */
+/** Number of files to compare while planning. All files are compared right before the switch. */
 const SAMPLE = 500
 
-/** How many files were looked for and are missing, and one of these; or that the new storage could not be mounted. */
+/** Numbers of checked and missing files with the first missing name, or a failure to mount the new storage. */
 export type Copied =
   | { readonly looked: number; readonly missing: number; readonly first: string }
   | { readonly mounted: false; readonly missing?: never }
 
-/** See above. Null where the new folder is not there. */
 export const copied: Fact<Copied> = {
   name: 'dtr.copied',
   about:
@@ -65,44 +61,41 @@ export const copied: Fact<Copied> = {
   probe: args => copiedCommand(SAMPLE, textArg(args, 'id'), member(args, 'target') as readonly string[]),
   parse(exit) {
     if (exit.code === 3) return null
-    // No client, or no such export: whether it is there shows when the plan's own steps have mounted it.
+    // The mount failed. The plan may still install the NFS client, so this is not an error yet.
     if (exit.code === 32) return { mounted: false }
-    const seen = fieldsOf(exit.stdout)
-    if (exit.code !== 0 || seen.get('end') !== '1') return undefined
+    const result = fieldsOf(exit.stdout)
+    if (exit.code !== 0 || result.get('end') !== '1') return undefined
     return {
-      looked: Number(seen.get('looked')),
-      missing: Number(seen.get('missing')),
-      first: seen.get('first') ?? '',
+      looked: Number(result.get('looked')),
+      missing: Number(result.get('missing')),
+      first: result.get('first') ?? '',
     }
   },
 }
 
-function copiedCommand(most: number | 'all', id: string, target: readonly string[]): Command {
-  return { argv: ['sh', '-c', copiedScript, 'runbook-dtr-copied', String(most), id, ...target] }
+function copiedCommand(limit: number | 'all', id: string, target: readonly string[]): Command {
+  return { argv: ['sh', '-c', copiedScript, 'runbook-dtr-copied', String(limit), id, ...target] }
 }
 
-/** Files of the registry in another storage, asked on the host of a replica; undefined where that is no folder. */
-export function askCopied(to: StorageSpec, { host, id }: ReplicaSpec): Question<Copied> | undefined {
-  const target = wordsOf(to)
+/** Returns the query that compares both storages; undefined unless `to` is a path or NFS export. */
+export function askCopied(storage: StorageSpec, { host, id }: ReplicaSpec): Question<Copied> | undefined {
+  const target = wordsOf(storage)
   return target && ask(copied, host, { id, target })
 }
 
-/**
- * The copies can be looked at: the registry keeps its images in folders now, and these answer. Otherwise they are a person's word: an object store is
- * on one side, or the old storage is gone.
- */
-export function canLook(now: Storage | undefined, seen: Copied | null | undefined): boolean {
-  return seen !== undefined && ['local', 'path', 'nfs'].includes(now?.kind ?? '')
+/** True if the copy can be verified: both storages are folders, and the comparison returned a result. */
+export function canLook(currentStorage: Storage | undefined, result: Copied | null | undefined): boolean {
+  return result !== undefined && ['local', 'path', 'nfs'].includes(currentStorage?.kind ?? '')
 }
 
-/** Looks at every file, however long that takes. */
-export function allCopied(to: StorageSpec, replica: ReplicaSpec): Command | undefined {
-  const target = wordsOf(to)
+/** Builds the command that compares every file instead of a sample. */
+export function allCopied(storage: StorageSpec, replica: ReplicaSpec): Command | undefined {
+  const target = wordsOf(storage)
   return target && copiedCommand('all', replica.id, target)
 }
 
-function wordsOf(to: StorageSpec): readonly string[] | undefined {
-  const target = directTarget(to)
+function wordsOf(storage: StorageSpec): readonly string[] | undefined {
+  const target = directTarget(storage)
   if (target?.kind === 'path') return ['path', target.path]
   return target?.kind === 'nfs' ? ['nfs', target.server, target.export, target.options] : undefined
 }

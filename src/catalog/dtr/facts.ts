@@ -30,7 +30,6 @@ import { readSettings, type Settings } from './settings.ts'
 
 const parts = { argv: ['sh', '-c', replicaScript, 'runbook-dtr-replica'] } as const
 
-/** What a host holds of every replica whose id is in names of containers and volumes. A host without an engine holds none. */
 export const replica: Fact<{ readonly [id: string]: Part }> = {
   name: 'dtr.replica',
   subject: (_, host) => `the DTR replica on ${host}`,
@@ -40,18 +39,18 @@ export const replica: Fact<{ readonly [id: string]: Part }> = {
   probe: () => parts,
   parse(exit) {
     if (isMissing(exit, 'docker')) return null
-    const seen = exit.code === 0 ? readParts(exit.stdout) : undefined
-    if (!seen) return undefined
-    return Object.keys(seen.replicas).length === 0 ? null : seen.replicas
+    const parsed = exit.code === 0 ? readParts(exit.stdout) : undefined
+    if (!parsed) return undefined
+    return Object.keys(parsed.replicas).length === 0 ? null : parsed.replicas
   },
 }
 
-/** The bootstrapper's second phase on a host. */
+/** State of dtr-phase2, the helper container that DTR's installer starts. */
 export type Helper = {
   readonly running: boolean
-  /** It has ended and was not cleared away. */
+  /** True if the container has exited but was not removed. */
   readonly left: boolean
-  /** When it was made, an ISO time, while there is one. */
+  /** Creation time of the container, in ISO format. */
   readonly since?: string
 }
 
@@ -65,28 +64,26 @@ export const helper: Fact<Helper> = {
   probe: () => parts,
   parse(exit) {
     if (isMissing(exit, 'docker')) return { running: false, left: false }
-    const seen = exit.code === 0 ? readParts(exit.stdout) : undefined
-    if (!seen) return undefined
-    const { since } = seen
-    const found = { running: seen.helper === 'running', left: seen.helper === 'ended' }
+    const parsed = exit.code === 0 ? readParts(exit.stdout) : undefined
+    if (!parsed) return undefined
+    const { since } = parsed
+    const found = { running: parsed.helper === 'running', left: parsed.helper === 'ended' }
     return since === undefined ? found : { ...found, since }
   },
 }
 
-/** What a person is to know of a helper container that stands in the way. */
-export function helperWords(seen: Helper | null, host: string): string | undefined {
-  const at = seen?.since === undefined ? '' : ` since ${seen.since.slice(0, 19).replace('T', ' ')} UTC`
-  if (seen?.running === true)
-    return `dtr-phase2 has been at work there${at}. Minutes are usual. Where \`docker logs dtr-phase2\` says nothing new it hangs: \`docker rm --force dtr-phase2\` on ${host} ends it`
-  if (seen?.left === true)
-    return `dtr-phase2 of a run that has ended is left there${at}: \`docker rm dtr-phase2\` on ${host} clears it`
+/** Returns advice for the operator if a helper container is running or left over. */
+export function helperWords(container: Helper | null, host: string): string | undefined {
+  const sinceText =
+    container?.since === undefined ? '' : ` since ${container.since.slice(0, 19).replace('T', ' ')} UTC`
+  if (container?.running === true)
+    return `dtr-phase2 has been at work there${sinceText}. Minutes are usual. Where \`docker logs dtr-phase2\` says nothing new it hangs: \`docker rm --force dtr-phase2\` on ${host} ends it`
+  if (container?.left === true)
+    return `a finished DTR installer has left its container dtr-phase2${sinceText}: \`docker rm dtr-phase2\` on ${host} clears it`
   return undefined
 }
 
-/**
- * What the replica says of itself. 200 is healthy; 503 names storage, authorization, metadata or content trust; with the database's majority
- * lost it is an internal server error. `code` 0: it listens and does not answer.
- */
+/** A replica's health check: 200 is healthy, 503 names a failing component, 500 means lost quorum, 0 no response. */
 export const ping: Fact<{
   readonly code: number
   readonly healthy: boolean
@@ -95,8 +92,10 @@ export const ping: Fact<{
 }> = {
   name: 'dtr.ping',
   subject: (_, host) => `DTR on ${host}`,
-  reason: seen =>
-    seen === null || seen.code === 200 || seen.error === '' ? undefined : `${seen.code} ${seen.error}`,
+  reason: parsed =>
+    parsed === null || parsed.code === 200 || parsed.error === ''
+      ? undefined
+      : `${parsed.code} ${parsed.error}`,
   about:
     'GET /_ping of the replica itself, args {port}: null if nothing listens, else {code, healthy, database, error}. database: it works, whatever else is at fault.',
   scope: 'cluster',
@@ -124,7 +123,7 @@ export const ping: Fact<{
   },
 }
 
-/** 503 names what is at fault: where that is storage, authorization or content trust alone, the database works. */
+/** True if a 503 response blames only storage, authorization or content trust, so the database works. */
 function isOfAnother(code: string | undefined, error: string): boolean {
   return (
     code === '503' &&
@@ -146,7 +145,7 @@ export const cluster: Fact<OrRefused<Cluster>> = {
   parse: exit => (exit.code === 7 ? null : exit.code === 0 ? readClusterStatus(exit.stdout) : undefined),
 }
 
-/** One member by the database. Nobody listening is no answer: it says nothing of members. */
+/** One member's state according to the database. Unknown if the queried replica is not listening. */
 export const memberOf: Fact<Member> = {
   name: 'dtr.member',
   subject: args => `replica ${shown(member(args, 'id'))} in the DTR database`,
@@ -160,7 +159,7 @@ export const memberOf: Fact<Member> = {
   },
 }
 
-/** Whether a member stands in the way of the others: it does not report itself well, its server is not seen, or it lacks copies of tables. */
+/** Whether a member is unhealthy, disconnected or missing table copies. Such a member blocks joins. */
 export const unwell: Fact<{ readonly unwell: boolean }> = {
   name: 'dtr.unwell',
   about:
@@ -168,8 +167,10 @@ export const unwell: Fact<{ readonly unwell: boolean }> = {
   scope: 'cluster',
   probe: args => cluster.probe(args),
   parse(exit, args) {
-    const seen = memberOf.parse(exit, args)
-    return seen === undefined ? undefined : { unwell: seen !== null && !(isWell(seen) && seen.copies) }
+    const parsed = memberOf.parse(exit, args)
+    return parsed === undefined
+      ? undefined
+      : { unwell: parsed !== null && !(isWell(parsed) && parsed.copies) }
   },
 }
 
@@ -193,8 +194,8 @@ export const half: Fact<{ readonly half: boolean }> = {
   scope: 'cluster',
   probe: () => parts,
   parse(exit, args) {
-    const seen = replica.parse(exit, undefined)
-    return seen === undefined ? undefined : { half: seen?.[textArg(args, 'id')]?.half === true }
+    const parsed = replica.parse(exit, undefined)
+    return parsed === undefined ? undefined : { half: parsed?.[textArg(args, 'id')]?.half === true }
   },
 }
 
@@ -206,10 +207,12 @@ export const reached: Fact<{ readonly reached: boolean }> = {
   scope: 'cluster',
   probe: () => parts,
   parse(exit, args) {
-    const seen = replica.parse(exit, undefined)
-    if (seen === undefined) return undefined
-    const own = seen?.[textArg(args, 'id')]
-    return own ? { reached: own.version !== '' && atLeast(own.version, textArg(args, 'atLeast')) } : null
+    const parsed = replica.parse(exit, undefined)
+    if (parsed === undefined) return undefined
+    const containers = parsed?.[textArg(args, 'id')]
+    return containers
+      ? { reached: containers.version !== '' && atLeast(containers.version, textArg(args, 'atLeast')) }
+      : null
   },
 }
 
@@ -226,9 +229,7 @@ export const settings: Fact<OrRefused<Settings>> = {
   parse: exit => (exit.code === 7 ? null : exit.code === 0 ? readSettings(exit.stdout) : undefined),
 }
 
-/**
- * Which UCP the registry asks who its users are. To answer at all it has asked that UCP for the administrator, so it trusts its certificate.
- */
+/** The UCP manager that authenticates DTR's users. Any successful response proves that DTR trusts its certificate. */
 export const asked: Fact<{
   readonly manager: string | null
   readonly direct: boolean
@@ -256,7 +257,6 @@ export const asked: Fact<{
   },
 }
 
-/** The authority of the registry's own certificate. */
 export const ca: Fact<{ readonly pem: string }> = {
   name: 'dtr.ca',
   about: "The CA of the registry's web certificate, args {port}: null or {pem}. Not secret.",
@@ -271,7 +271,6 @@ export const ca: Fact<{ readonly pem: string }> = {
   parse: authorityOf,
 }
 
-/** Where the replicas of a host listen, and from which repository they come. Nothing is published while a replica does not run. */
 export const ports: Fact<{
   readonly [id: string]: {
     readonly httpPort: number | null
@@ -288,20 +287,20 @@ export const ports: Fact<{
     if (isMissing(exit, 'docker')) return null
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
-    const seen = lines.flatMap(line => {
+    const parsed = lines.flatMap(line => {
       const [name = '', image = '', text = ''] = line.split('|')
       const id = /^dtr-nginx-([0-9a-f]{12})$/.exec(name)?.[1]
       const repository = image.split('/').slice(0, -1).join('/')
-      // The front of the product listens on 80 and 443 inside its container.
+      // DTR's nginx listens on ports 80 and 443 inside its container.
       return id === undefined
         ? []
         : [[id, { httpPort: published(text, 80), httpsPort: published(text, 443), repository }] as const]
     })
-    return seen.length === 0 ? null : Object.fromEntries(seen)
+    return parsed.length === 0 ? null : Object.fromEntries(parsed)
   },
 }
 
-/** The web certificate that a replica serves. Without openssl on the host nobody can tell. */
+/** Expiry date of a replica's web certificate. Needs openssl on the host. */
 export const webCertificate: Fact<{ readonly expires: string }> = {
   name: 'dtr.webcertificate',
   about:
@@ -312,8 +311,8 @@ export const webCertificate: Fact<{ readonly expires: string }> = {
     argv: ['sh', '-c', WEB_CERTIFICATE, 'runbook-dtr-webcertificate', textArg(args, 'port')],
   }),
   parse(exit) {
-    const seen = readWebCertificate(exit)
-    return seen ? { expires: seen.expires } : seen
+    const parsed = readWebCertificate(exit)
+    return parsed ? { expires: parsed.expires } : parsed
   },
 }
 
@@ -345,12 +344,12 @@ export const facts: readonly Fact[] = [
   ports,
 ]
 
-/** curl configuration with the login of args, for standard input. */
+/** Builds a curl config, passed on stdin, from the username and password in `args`. */
 export function curlUser(args: Json | undefined): Value {
   return login(textArg(args, 'username'), secretArg(args))
 }
 
-/** `user = "name:password"` as curl reads it: its quoting of `"` and `\` is JSON's. */
+/** Builds the curl config line `user = "name:password"`. curl escapes quotes and backslashes like JSON. */
 export function login(username: string, password: { readonly secret: string }): Value {
   return { join: ['user = ', { json: { join: [username, ':', password] } }, '\n'] }
 }

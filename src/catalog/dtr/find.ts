@@ -3,7 +3,7 @@ import { pages } from './pages.ts'
 
 const severities = new Map(pages.map(page => [page.code, page.severity]))
 
-/** A finding about what hosts say of the registry, with the severity its page says. @throws when it has no page */
+/** Creates a DTR finding with the severity from its explain page. Throws if the code has no page. */
 export function find(
   code: string,
   path: Finding['path'],

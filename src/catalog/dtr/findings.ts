@@ -40,74 +40,85 @@ import {
   wantedOf,
 } from './questions.ts'
 
-/** What steers the procedure and the findings beyond the plan's own checks. */
+/** Lists the facts to gather before planning DTR's steps. */
 export function asks(topology: Topology): readonly FactRef[] {
   const wanted = wantedOf(topology)
   if (!wanted) return []
   const { replicas } = wanted.dtr
-  // Every host, not only those of replicas: what was left behind is found where nobody thinks of it.
+  // Query every host, because leftovers of old replicas can be anywhere.
   const everywhere = usedHosts(topology)
     .sort()
     .flatMap(host => [askReplica({ host }), askHelper({ host })])
-  // Where an engine is off nobody can tell what it carries, and that is not nothing.
+  // A host with a stopped Docker Engine may still hold a replica.
   const engines = topology.docker.hosts.map(host => askEngine(topology, host))
   const former = findFormerHosts(topology).flatMap(host => [askEngine(topology, host), askAsleep(host)])
-  const own = replicas.flatMap(one => [
-    askReplica(one),
-    askMark(one),
-    askPing(one),
-    askCluster(wanted, one),
-    askSettings(wanted, one),
+  const replicaQueries = replicas.flatMap(replica => [
+    askReplica(replica),
+    askMark(replica),
+    askPing(replica),
+    askCluster(wanted, replica),
+    askSettings(wanted, replica),
   ])
   const asked =
-    wanted.ucp.certificates || isToShrink(topology) ? replicas.map(one => askAsked(wanted, one)) : []
-  const says = topology.accepts?.some(({ code }) => code === STORAGE_DIFFERS) === true
-  const copies = replicas.flatMap(one => (says ? (askCopied(topology.storage, one) ?? []) : []))
-  const mounts = replicas.flatMap(one => mountsAs(topology.storage, one) ?? [])
-  const keys = replicas.flatMap(one => askStoreKey(wanted, one) ?? [])
+    wanted.ucp.certificates || isToShrink(topology) ? replicas.map(replica => askAsked(wanted, replica)) : []
+  const isCopyConfirmed = topology.accepts?.some(({ code }) => code === STORAGE_DIFFERS) === true
+  const copies = replicas.flatMap(replica =>
+    isCopyConfirmed ? (askCopied(topology.storage, replica) ?? []) : [],
+  )
+  const mounts = replicas.flatMap(replica => mountsAs(topology.storage, replica) ?? [])
+  const keys = replicas.flatMap(replica => askStoreKey(wanted, replica) ?? [])
   const clocks = replicas.length > 1 ? replicas.map(({ host }) => ask(clock, host)) : []
-  return [...everywhere, ...engines, ...former, ...clocks, ...own, ...asked, ...copies, ...mounts, ...keys]
+  return [
+    ...everywhere,
+    ...engines,
+    ...former,
+    ...clocks,
+    ...replicaQueries,
+    ...asked,
+    ...copies,
+    ...mounts,
+    ...keys,
+  ]
 }
 
-/** Members or nodes that left the playbook are to go. */
 function isToShrink({ prune, absent }: Topology): boolean {
   return prune === true || absent !== undefined
 }
 
-/** What the hosts say about the registry that a person must know before anything is done. */
+/** Returns the errors and warnings about the registry's current state. */
 export function findings(topology: Topology, facts: Facts): readonly Finding[] {
   const wanted = wantedOf(topology)
   if (!wanted) return []
-  const intent = changesOf(wanted, facts)
-  const apart = clocksApart(wanted, intent.census, facts)
-  if (apart.length > 0) return apart
-  // Nobody was asked where it listens, so all else that would be said of it is guessed.
-  const unheard = onOtherPorts(wanted, intent, facts)
-  if (unheard.length > 0) return unheard
+  const changes = changesOf(wanted, facts)
+  const clockFindings = clocksApart(wanted, changes.census, facts)
+  if (clockFindings.length > 0) return clockFindings
+  // If the replicas were queried on the wrong ports, all other findings would be guesses.
+  const portFindings = onOtherPorts(wanted, changes, facts)
+  if (portFindings.length > 0) return portFindings
   return settle(topology, pages, [
-    ...wanted.dtr.replicas.flatMap((one, i) => onHost(intent, one, i, facts)),
+    ...wanted.dtr.replicas.flatMap((replica, i) => onHost(changes, replica, i, facts)),
     ...usedHosts(topology)
       .sort()
       .flatMap(host => helpers(host, facts)),
     ...refusal(wanted, facts),
-    ...membership(wanted, intent, facts),
-    ...versions(wanted, intent, facts),
-    ...storageDiffers(wanted, intent, facts),
-    ...imagesThatGo(wanted, intent, facts),
-    ...disallowed(wanted, intent, facts),
-    ...otherAuthority(wanted, intent),
-    ...ownLicense(wanted, intent, facts),
-    ...ownAuthority(wanted, intent, facts),
-    ...wantedAndGone(wanted, intent),
-    ...elsewhere(wanted, intent, facts),
-    ...lostAndKept(wanted, intent, facts),
-    ...onOtherNodes(wanted, intent, facts),
+    ...membership(wanted, changes, facts),
+    ...versions(wanted, changes, facts),
+    ...storageDiffers(wanted, changes, facts),
+    ...imagesThatGo(wanted, changes, facts),
+    ...disallowed(wanted, changes, facts),
+    ...otherAuthority(wanted, changes),
+    ...ownLicense(wanted, changes, facts),
+    ...ownAuthority(wanted, changes, facts),
+    ...wantedAndGone(wanted, changes),
+    ...elsewhere(wanted, changes, facts),
+    ...lostAndKept(wanted, changes, facts),
+    ...onOtherNodes(wanted, changes, facts),
   ])
 }
 
-/** Nothing is left of a registry that a set of backups holds: an empty one in its place would be backed up from then on, and no restore touches what stands. */
+/** Refuses to install an empty registry if a backup of a lost one exists: a restore never overwrites a registry. */
 function lostAndKept({ topology, dtr }: Wanted, { census }: Changes, facts: Facts): readonly Finding[] {
-  const isGone = dtr.replicas.every(one => answerTo(askReplica(one), facts) !== undefined)
+  const isGone = dtr.replicas.every(replica => answerTo(askReplica(replica), facts) !== undefined)
   if (!isGone || census.database !== 'silent' || census.carried.length > 0) return []
   const set = topology.backup && registryKept(topology, facts)
   if (set === undefined) return []
@@ -115,39 +126,43 @@ function lostAndKept({ topology, dtr }: Wanted, { census }: Changes, facts: Fact
     find(
       'RB0806',
       ['dtr'],
-      `nothing is left of the registry that set ${set} holds: an empty one would be installed`,
+      `no host has the registry that backup set ${set} contains, so apply would install an empty registry`,
       '`runbook restore FILE` brings it back; where an empty one is wanted, accept RB0806',
     ),
   ]
 }
 
-/** The certificate is the playbook's, and the authority that came with it is not: it goes along only with a new certificate. */
-function ownAuthority(wanted: Wanted, { census, recertifies }: Changes, facts: Facts): readonly Finding[] {
+/** Warns if only the CA differs from the playbook. DTR can only change its CA together with the certificate. */
+function ownAuthority(
+  wanted: Wanted,
+  { census, changesCertificate }: Changes,
+  facts: Facts,
+): readonly Finding[] {
   const { certificates } = wanted.dtr
-  const now = census.witness && answerTo(askSettings(wanted, census.witness), facts)?.authority
-  if (!certificates || recertifies || !now || now === certificates.ca.sha256) return []
+  const current = census.witness && answerTo(askSettings(wanted, census.witness), facts)?.authority
+  if (!certificates || changesCertificate || !current || current === certificates.ca.sha256) return []
   return [
     find(
       'RB0879',
       ['dtr', 'certificates', 'ca'],
-      `the registry gives clients another authority for its certificate than ${certificates.ca.file}`,
-      'reconfigure it by hand with --dtr-ca, --dtr-cert and --dtr-key: runbook explain RB0879',
+      `the CA certificate that the registry gives to clients differs from ${certificates.ca.file}`,
+      'run the DTR command `reconfigure` by hand with --dtr-ca, --dtr-cert and --dtr-key; see runbook explain RB0879',
     ),
   ]
 }
 
-/** A member that is well, wanted by `dtr.replicas` and named by `absent.replicas`: so it is after one that was not well has gone and joined anew. */
+/** Warns about healthy replicas that are listed under both `dtr.replicas` and `absent.replicas`. */
 function wantedAndGone({ topology, dtr }: Wanted, { census }: Changes): readonly Finding[] {
   return (topology.absent?.replicas ?? []).flatMap((id, i) => {
-    const replica = dtr.replicas.find(one => one.id === id)
-    const isWell = census.members.some(one => one.id === id && one.state === 'healthy')
+    const replica = dtr.replicas.find(planned => planned.id === id)
+    const isWell = census.members.some(member => member.id === id && member.state === 'healthy')
     if (!replica || !isWell) return []
     const message = `replica ${id} shall be gone, and stays: it is well, and 'dtr.replicas' wants it on ${replica.host}`
     return [find('RB0878', ['absent', 'replicas', i], message, 'delete it in one of the two places')]
   })
 }
 
-/** The registry copies UCP's licence when it is installed, and nothing that is documented tells or renews its copy. */
+/** Warns that DTR keeps its old licence. DTR copies UCP's licence at installation and has no API to update it. */
 function ownLicense({ ucp }: Wanted, { census }: Changes, facts: Facts): readonly Finding[] {
   const until = renewedUntil(ucp, facts, founder(ucp, facts))
   if (until === undefined || census.version === undefined) return []
@@ -156,12 +171,12 @@ function ownLicense({ ucp }: Wanted, { census }: Changes, facts: Facts): readonl
       'RB0898',
       ['ucp', 'license'],
       `UCP gets the licence that ends ${until.slice(0, 10)}; the registry keeps the one of its installation`,
-      'apply the same file on the settings page of its web interface',
+      'upload the same licence file on the settings page of the DTR web interface',
     ),
   ]
 }
 
-/** UCP is to get a certificate of another authority, and the registry cannot be led over to it. */
+/** Reports a change of UCP's certificate authority that DTR cannot follow automatically. */
 function otherAuthority({ ucp }: Wanted, { renewal }: Changes): readonly Finding[] {
   if (!renewal || !('why' in renewal)) return []
   return [
@@ -169,77 +184,77 @@ function otherAuthority({ ucp }: Wanted, { renewal }: Changes): readonly Finding
       'RB0833',
       ['ucp', 'certificates'],
       `UCP has a certificate of another authority than ${ucp.certificates?.ca.file ?? 'the playbook'}, DTR trusts that one, and ${renewal.why}`,
-      "replace it and DTR's trust in it by hand: runbook explain RB0833",
+      "replace UCP's certificate and reconfigure DTR with the new CA by hand; see runbook explain RB0833",
     ),
   ]
 }
 
-function onHost(intent: Changes, replica: ReplicaSpec, index: number, facts: Facts): readonly Finding[] {
+function onHost(changes: Changes, replica: ReplicaSpec, index: number, facts: Facts): readonly Finding[] {
   const { host, id } = replica
   const path = ['dtr', 'replicas', index]
-  const seen = answerTo(askReplica(replica), facts)
-  const going = [...intent.broken, ...intent.inTheWay, ...intent.strays].map(one => one.id)
-  const found: Finding[] = []
-  for (const other of Object.keys(seen ?? {}).filter(one => one !== id)) {
+  const answer = answerTo(askReplica(replica), facts)
+  const going = [...changes.broken, ...changes.blockingMembers, ...changes.strays].map(stray => stray.id)
+  const results: Finding[] = []
+  for (const other of Object.keys(answer ?? {}).filter(candidate => candidate !== id)) {
     if (going.includes(other)) continue
-    found.push(
+    results.push(
       find(
         'RB0850',
         path,
-        `${host} carries parts of replica ${other}; the playbook means ${id} there`,
-        `when ${other} is the replica to keep, write 'id: "${other}"'; when it is not, name it under 'absent: {replicas: […]}' or use --prune`,
+        `${host} carries parts of replica ${other}, but the playbook expects replica ${id} on that host`,
+        `to keep replica ${other}, write 'id: "${other}"'; to remove it, list it under 'absent: {replicas: […]}' or use --prune`,
         host,
       ),
     )
   }
-  if (seen === null && answerTo(askPing(replica), facts)) {
-    found.push(
+  if (answer === null && answerTo(askPing(replica), facts)) {
+    results.push(
       find(
         'RB0853',
         path,
-        `something that is no replica listens on port ${replica.httpsPort} of ${host}`,
-        'stop it, or give the replica other ports',
+        `a program other than DTR is listening on port ${replica.httpsPort} of ${host}`,
+        'stop that program, or set another httpPort and httpsPort for the replica',
         host,
       ),
     )
   }
-  return found
+  return results
 }
 
-/** The second phase of a bootstrapper on any host: at work, or left behind. */
+/** Reports a running or leftover helper container of DTR's installer. */
 function helpers(host: string, facts: Facts): readonly Finding[] {
-  const seen = answerTo(askHelper({ host }), facts)
-  if (seen?.running)
+  const answer = answerTo(askHelper({ host }), facts)
+  if (answer?.running)
     return [
       find(
         'RB0892',
         ['dtr'],
-        `a bootstrapper is at work on ${host}`,
-        `wait until it has ended. ${helperWords(seen, host) ?? ''}`,
+        `the DTR installer is already running on ${host}`,
+        `wait until the installer has finished. ${helperWords(answer, host) ?? ''}`,
         host,
       ),
     ]
-  if (!seen?.left) return []
+  if (!answer?.left) return []
   return [
     find(
       'RB0852',
       ['dtr'],
-      `a container dtr-phase2 of an interrupted run stands on ${host}`,
-      'apply shows the end of its log and clears it',
+      `an interrupted DTR installer left its container dtr-phase2 on ${host}`,
+      '`runbook apply` prints the end of the log and removes the container',
       host,
     ),
   ]
 }
 
-/** Somebody answers, and not with what was asked. */
+/** Reports that the registry rejects the administrator's login. */
 function refusal(wanted: Wanted, facts: Facts): readonly Finding[] {
   if (membersOf(wanted, facts).database !== 'refused') return []
   const donor = donorOf(wanted, facts)
-  const seen = [donor, ...wanted.dtr.replicas].map(one => ({
-    host: one.host,
-    code: answerTo(askCluster(wanted, one), facts)?.code,
+  const answer = [donor, ...wanted.dtr.replicas].map(replica => ({
+    host: replica.host,
+    code: answerTo(askCluster(wanted, replica), facts)?.code,
   }))
-  const refused = seen.find(({ code }) => code === 401 || code === 403)
+  const refused = answer.find(({ code }) => code === 401 || code === 403)
   if (!refused) return []
   return [
     find(
@@ -252,58 +267,58 @@ function refusal(wanted: Wanted, facts: Facts): readonly Finding[] {
   ]
 }
 
-function membership(wanted: Wanted, intent: Changes, facts: Facts): readonly Finding[] {
-  const { census, diagnosis } = intent
+function membership(wanted: Wanted, changes: Changes, facts: Facts): readonly Finding[] {
+  const { census, diagnosis } = changes
   const { replicas } = wanted.dtr
   const path = ['dtr', 'replicas']
-  const found: Finding[] = []
+  const results: Finding[] = []
   const stopped = replicas.filter(
-    one => stateOf(one, facts) === 'stopped' || engineIsOff(wanted.topology, facts, one.host),
+    replica => stateOf(replica, facts) === 'stopped' || engineIsOff(wanted.topology, facts, replica.host),
   )
   if (diagnosis.verdict === 'lost') {
-    const first = stopped.length > 0
-    found.push(
+    const canStart = stopped.length > 0
+    results.push(
       find(
-        first ? 'RB0884' : 'RB0891',
+        canStart ? 'RB0884' : 'RB0891',
         path,
-        first
-          ? `the registry has lost its majority; ${stopped.map(one => one.host).join(', ')} can be started, which apply tries first`
+        canStart
+          ? `the registry has lost its majority; ${stopped.map(replica => replica.host).join(', ')} can be started, which apply tries first`
           : census.kept.length > 0
             ? `the containers of the registry are gone, and its data is still in volumes on ${census.kept.map(({ host }) => host).join(', ')}`
-            : 'the registry has lost its majority, and nothing that could be started is on the hosts that answer',
+            : 'the registry has lost its majority, and no reachable host has a stopped replica to start',
         census.kept.length > 0
-          ? '`runbook recover dtr-majority-loss` makes it anew from them; only where nobody needs them, or a backup shall take their place, remove the volumes dtr-*'
+          ? '`runbook recover dtr-majority-loss` rebuilds the registry from these volumes; remove the volumes dtr-* only if the data is not needed or you will restore a backup'
           : recipes.lost,
       ),
     )
   }
-  const known = census.members.some(one => replicas.some(replica => replica.id === one.id))
+  const known = census.members.some(member => replicas.some(replica => replica.id === member.id))
   const elsewhere = census.carried.filter(
-    one => one.containers > 0 && !replicas.some(replica => replica.id === one.id),
+    candidate => candidate.containers > 0 && !replicas.some(replica => replica.id === candidate.id),
   )
-  const anyHere = census.carried.some(one => replicas.some(replica => replica.id === one.id))
+  const anyHere = census.carried.some(candidate => replicas.some(replica => replica.id === candidate.id))
   if (!known && !anyHere && elsewhere.length > 0) {
-    found.push(
+    results.push(
       find(
         'RB0888',
         path,
-        `a registry is there already (${elsewhere.map(one => `${one.id} on ${one.host}`).join(', ')}) and none of the playbook's replicas belongs to it`,
-        'keep at least one of its replicas in the playbook, with its id: others join through it. Where `name:` was changed put it back: ids are made from it',
+        `a registry is there already (${elsewhere.map(replica => `${replica.id} on ${replica.host}`).join(', ')}) and none of the playbook's replicas belongs to it`,
+        'keep at least one existing replica in the playbook, with its id, so that new replicas can join through it. If you changed `name:`, restore it: replica ids are derived from the name',
       ),
     )
   }
   if (census.database !== 'told' && (known || anyHere) && elsewhere.length > 0)
-    found.push(
+    results.push(
       find(
         'RB0893',
         path,
-        `the registry does not say who its members are, and ${elsewhere.map(one => `${one.id} on ${one.host}`).join(', ')} may be among them`,
+        `the registry does not say who its members are, and ${elsewhere.map(replica => `${replica.id} on ${replica.host}`).join(', ')} may be among them`,
         '`runbook apply FILE` first starts every replica that is stopped, then plans again; if all run, `runbook status FILE` says why the registry does not answer',
       ),
     )
   const untold = census.database === 'told' ? [] : untoldHosts(wanted, facts)
   if (isToShrink(wanted.topology) && untold.length > 0)
-    found.push(
+    results.push(
       find(
         'RB0893',
         path,
@@ -311,41 +326,41 @@ function membership(wanted: Wanted, intent: Changes, facts: Facts): readonly Fin
         '`runbook apply FILE` first starts the engines, then plans again',
       ),
     )
-  // Their new ports are set first, since all that follows asks there; members come and go when the upgrade has ended.
-  if (census.mixed && intent.moved.length > 0)
-    found.push(
+  // Port changes run first and need all replicas on the same version.
+  if (census.mixed && changes.moved.length > 0)
+    results.push(
       find(
         'RB0894',
         path,
         'an upgrade stopped halfway, and replicas are to listen on other ports',
-        'write the ports as they are, apply, then the new ones',
+        'set the current ports in the playbook and apply to finish the upgrade, then change the ports',
       ),
     )
-  for (const one of intent.unasked) {
-    const isMember = census.members.some(seen => seen.id === one.id)
-    const where = one.host === undefined ? '' : ` on ${one.host}`
+  for (const candidate of changes.unlistedReplicas) {
+    const isMember = census.members.some(member => member.id === candidate.id)
+    const where = candidate.host === undefined ? '' : ` on ${candidate.host}`
     if (isMember)
-      found.push(
+      results.push(
         find(
           'RB0855',
           path,
-          `the registry has a member ${one.id}${where} that is not in the playbook`,
-          `to keep it, add it with its id and host; to take it out, name it under 'absent: {replicas: ["${one.id}"]}' or use --prune`,
+          `the registry has a member ${candidate.id}${where} that is not in the playbook`,
+          `to keep the replica, add its id and host to the playbook; to remove it, list it under 'absent: {replicas: ["${candidate.id}"]}' or use --prune`,
         ),
       )
-    else if (!replicas.some(replica => replica.host === one.host))
-      found.push(
+    else if (!replicas.some(replica => replica.host === candidate.host))
+      results.push(
         find(
           'RB0883',
           path,
-          `parts of replica ${one.id}${where}, which the registry does not know`,
-          `name it under 'absent: {replicas: ["${one.id}"]}' or use --prune: it is destroyed there`,
+          `parts of replica ${candidate.id}${where}, which the registry does not know`,
+          `name it under 'absent: {replicas: ["${candidate.id}"]}' or use --prune to delete its containers and volumes`,
         ),
       )
   }
   replicas.forEach((replica, index) => {
     if (diagnosis.ghosts.includes(replica.id))
-      found.push(
+      results.push(
         find(
           'RB0856',
           [...path, index],
@@ -354,27 +369,27 @@ function membership(wanted: Wanted, intent: Changes, facts: Facts): readonly Fin
           replica.host,
         ),
       )
-    const goes = intent.strays.some(one => one.id === replica.id)
+    const willBeDestroyed = changes.strays.some(stray => stray.id === replica.id)
     if (
       diagnosis.strays.includes(replica.id) &&
-      !goes &&
+      !willBeDestroyed &&
       stateOf(replica, facts) !== 'absent' &&
       !answerTo(askMark(replica), facts)?.ours
     )
-      found.push(
+      results.push(
         find(
           'RB0857',
           [...path, index],
           `replica ${replica.id} is on ${replica.host} and the registry does not know it: a stray`,
-          'no interrupted run of ours explains it; --prune destroys it on its host and joins a new one',
+          'runbook did not leave this replica behind; use --prune to delete it and join a new replica',
           replica.host,
         ),
       )
   })
-  const leaving = [...intent.inTheWay, ...intent.leavers]
+  const leaving = [...changes.blockingMembers, ...changes.leavers]
   if (leaving.length > 0 && replicas.length === 1 && census.version !== undefined) {
     if (compareVersions(census.version, '2.6.1') < 0)
-      found.push(
+      results.push(
         find(
           'RB0890',
           path,
@@ -383,41 +398,43 @@ function membership(wanted: Wanted, intent: Changes, facts: Facts): readonly Fin
         ),
       )
   }
-  return found
+  return results
 }
 
-/** What the plan would do that the registry's state does not allow at that point. */
-function disallowed(wanted: Wanted, intent: Changes, facts: Facts): readonly Finding[] {
-  // Nothing is begun on a host that told nothing: it is left out, or its silence ends the command.
-  const isTold = (question: FactRef): boolean => answerTo(question, facts) !== undefined
+/** Reports the first planned step that is unsafe in the registry's state at that point. */
+function disallowed(wanted: Wanted, changes: Changes, facts: Facts): readonly Finding[] {
+  // Skip steps on unreachable hosts, because those steps never run.
+  const isAnswered = (question: FactRef): boolean => answerTo(question, facts) !== undefined
   const steps = converge({ topology: wanted.topology, facts, after: [] }).filter(
-    ({ host }) => isTold(askEngine(wanted.topology, host)) || isTold(askReplica({ host })),
+    ({ host }) => isAnswered(askEngine(wanted.topology, host)) || isAnswered(askReplica({ host })),
   )
-  // One word is enough: what follows a step that is not allowed is not going to be.
-  return forbidden(steps, intent, facts)
+  // Report only the first forbidden step, since the later steps would not run.
+  return forbidden(steps, changes, facts)
     .slice(0, 1)
-    .map(({ step, operation, verdict: then }) => {
-      // That a start would make it well is hoped, not seen.
-      const { verdict: now } = intent.diagnosis
-      const verdict = ['lost', 'unknown', 'unwell', 'no-login'].includes(now) ? now : then
+    .map(({ step, operation, verdict: predicted }) => {
+      // Prefer the observed state to the state predicted after the starts.
+      const { verdict: current } = changes.diagnosis
+      const verdict = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
       return find(
         'RB0885',
         ['dtr'],
         `${step.id} (${operation}) is not allowed while the registry is ${describeVerdict(verdict)}`,
-        adviseOnVerdict(verdict, intent),
+        adviseOnVerdict(verdict, changes),
       )
     })
 }
 
-/** Stopped replicas come first: they are the usual reason for the verdict, and a start needs no decision. */
-function adviseOnVerdict(verdict: Verdict, { census, unasked }: Changes): string {
-  const stopped = census.carried.filter(one => one.containers > 0 && !one.running && !one.half)
+/** Returns advice for a state that blocks the plan. Stopped replicas are the usual cause, so they come first. */
+function adviseOnVerdict(verdict: Verdict, { census, unlistedReplicas }: Changes): string {
+  const stopped = census.carried.filter(
+    replica => replica.containers > 0 && !replica.running && !replica.half,
+  )
   if (stopped.length > 0 && ['lost', 'unknown', 'unwell'].includes(verdict))
     return `containers are stopped on ${stopped.map(({ host }) => host).join(', ')}: \`runbook apply FILE\` first starts them, then plans again`
   const unwell = census.members.find(
-    one => one.state !== 'healthy' && unasked.some(({ id }) => id === one.id),
+    member => member.state !== 'healthy' && unlistedReplicas.some(({ id }) => id === member.id),
   )
   return unwell
-    ? `member ${unwell.id} is not healthy and has left the playbook: name it under 'absent: {replicas: ["${unwell.id}"]}' or use --prune`
+    ? `member ${unwell.id} is unhealthy and no longer in the playbook: list it under 'absent: {replicas: ["${unwell.id}"]}' or use --prune`
     : recipes[verdict]
 }

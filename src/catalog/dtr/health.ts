@@ -10,7 +10,7 @@ import { askReports, askWebCertificate, donorOf, wantedOf } from './questions.ts
 import { allowed, diagnose, type Diagnosis, recipes, type Verdict } from './verdict.ts'
 import { withoutStorage } from './withoutStorage.ts'
 
-/** Words of `status` for the verdicts. */
+/** Label that `runbook status` prints for each registry state. */
 const words: { readonly [verdict in Verdict]: string } = {
   none: 'not installed',
   healthy: 'healthy',
@@ -22,24 +22,27 @@ const words: { readonly [verdict in Verdict]: string } = {
   unknown: 'could not tell',
 }
 
-/** The registry as a whole: the verdict, and what may be done under it. */
+/** Summarizes the registry's health, the allowed operations and the advice for the operator. */
 export function health(topology: Topology, facts: Facts): ProductHealth {
   const wanted = wantedOf(topology)
   if (!wanted) throw new Error('the playbook wants no registry')
-  const census = membersOf(wanted, facts)
-  const diagnosis = diagnose(census)
+  const membership = membersOf(wanted, facts)
+  const diagnosis = diagnose(membership)
   const { verdict, even, strays } = diagnosis
-  const versions = [...new Set(census.members.map(one => one.version).filter(version => version !== ''))]
-  const seen = versions.length > 0 ? versions : census.version === undefined ? [] : [census.version]
-  const common = { product: 'DTR', versions: seen.sort(compareVersions), wanted: wanted.dtr.version }
-  const [apart] = clocksApart(wanted, census, facts)
-  if (apart) return { ...common, state: 'unknown', verdict: [words.unknown], recipe: apart.message }
-  if (verdict === 'none' && census.untold.length > 0)
+  const versions = [
+    ...new Set(membership.members.map(member => member.version).filter(version => version !== '')),
+  ]
+  const knownVersions =
+    versions.length > 0 ? versions : membership.version === undefined ? [] : [membership.version]
+  const common = { product: 'DTR', versions: knownVersions.sort(compareVersions), wanted: wanted.dtr.version }
+  const [clockSkew] = clocksApart(wanted, membership, facts)
+  if (clockSkew) return { ...common, state: 'unknown', verdict: [words.unknown], recipe: clockSkew.message }
+  if (verdict === 'none' && membership.untold.length > 0)
     return {
       ...common,
       state: 'unknown',
       verdict: [words.unknown],
-      recipe: `${census.untold.join(', ')} did not tell what is there of the registry: see that ${census.untold.length === 1 ? 'the host answers and its engine runs' : 'these hosts answer and their engines run'}`,
+      recipe: `${membership.untold.join(', ')} could not be checked for DTR replicas: make sure that ${membership.untold.length === 1 ? 'the host answers and its engine runs' : 'these hosts answer and their engines run'}`,
     }
   const pullFailure = findPullFailure(topology, facts)
   const failure = pullFailure ?? findPushFailure(topology, facts)
@@ -52,10 +55,10 @@ export function health(topology: Topology, facts: Facts): ProductHealth {
       recipe: `every replica is healthy, but a ${pullFailure === undefined ? 'push to' : 'pull from'} ${wanted.dtr.externalUrl} fails: ${failure}`,
     }
   const cutOff = withoutStorage(topology, facts).map(({ host }) => host)
-  const suspects = verdict === 'no-login' ? census.failingManagers : []
+  const suspects = verdict === 'no-login' ? membership.failingManagers : []
   const recipe =
     cutOff.length > 0 && (verdict === 'degraded' || verdict === 'unwell')
-      ? `the storage of the images does not answer ${cutOff.join(', ')}: mend that, and no replica is to be taken out for it; \`runbook recover storage-loss\` proves it and restarts who does not get well`
+      ? `the storage of the images does not answer ${cutOff.join(', ')}: mend that, and no replica is to be taken out for it; \`runbook recover storage-loss\` verifies the storage and restarts replicas that stay unhealthy`
       : suspects.length > 0
         ? `UCP is not healthy on ${suspects.join(', ')}; ${recipes['no-login']}`
         : recipeOf(diagnosis)
@@ -75,20 +78,20 @@ function stateOf({ verdict, even, strays }: Diagnosis): ProductHealth['state'] {
 }
 
 function recipeOf({ verdict, even, strays, ghosts, failed, stopped, half }: Diagnosis): string | undefined {
-  const who = (ids: readonly string[]): string => (ids.length === 0 ? '' : ` (${ids.join(', ')})`)
+  const formatIds = (ids: readonly string[]): string => (ids.length === 0 ? '' : ` (${ids.join(', ')})`)
   if (half.length > 0 && verdict === 'degraded')
-    return `a join broke off and left half a member: apply takes it out and joins it anew${who(half)}`
-  if (verdict === 'ghost') return `${recipes.ghost}${who(ghosts)}`
-  if (verdict === 'degraded') return `${recipes.degraded}${who([...failed, ...stopped])}`
+    return `an interrupted join left an incomplete replica: \`runbook apply\` removes it and joins it again${formatIds(half)}`
+  if (verdict === 'ghost') return `${recipes.ghost}${formatIds(ghosts)}`
+  if (verdict === 'degraded') return `${recipes.degraded}${formatIds([...failed, ...stopped])}`
   if (verdict === 'unwell' && stopped.length > 0)
-    return `containers of replicas have not started: \`runbook apply FILE\` starts them${who(stopped)}`
+    return `containers of replicas have not started: \`runbook apply FILE\` starts them${formatIds(stopped)}`
   if (verdict !== 'healthy') return recipes[verdict]
   if (strays.length > 0)
-    return `parts of an id that the database does not know: apply with --prune clears them${who(strays)}`
-  return even ? 'an even number of members tolerates no more than one fewer: add or take out one' : undefined
+    return `found leftovers of a replica that is not a database member: apply with --prune removes them${formatIds(strays)}`
+  return even ? 'an even number of replicas adds no fault tolerance: add or remove one replica' : undefined
 }
 
-/** Ages of self-reports, and when the certificate of each replica ends. */
+/** Lists the extra queries for `runbook status`: health report ages and certificate expiry dates. */
 export function reports(topology: Topology, facts: Facts): readonly FactRef[] {
   const wanted = wantedOf(topology)
   if (!wanted) return []

@@ -7,9 +7,8 @@ import { admin, type Wanted } from './questions.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 
 /**
- * Words: REGISTRY PORT MOST; stdin: curl configuration with the login. Of so many repositories takes one tag and asks, through the replica on
- * this host, for its manifest and for every blob that it names, without fetching them: each is looked up in the storage. Prints a member of a
- * JSON object a line, then \`end\`.
+ * Checks that the manifest and blobs of one tag per repository exist, without downloading the blobs.
+ * Arguments: REGISTRY PORT LIMIT; stdin: curl config with the login. Prints `"name:tag":BOOLEAN` lines, then `end`.
  */
 export const imagesScript = `set -u
 registry=$1 port=$2 most=$3
@@ -45,7 +44,7 @@ for name in $names; do
 done
 echo end`
 
-/** Repositories of which an image is looked at: an answer takes a second or two. */
+/** Number of repositories to sample. Each takes a second or two. */
 const MOST = 3
 
 export const images: Fact<{ readonly images: { readonly [tag: string]: Json } }> = {
@@ -64,12 +63,11 @@ export const images: Fact<{ readonly images: { readonly [tag: string]: Json } }>
     if (exit.code === 7) return null
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
-    const seen = parseJson(`{${lines.join(',')}}`)
-    return isObject(seen) ? { images: seen } : undefined
+    const parsed = parseJson(`{${lines.join(',')}}`)
+    return isObject(parsed) ? { images: parsed } : undefined
   },
 }
 
-/** `dtr.images` through one replica. */
 export function askImages(wanted: Wanted, replica: ReplicaSpec) {
   const registry = new URL(wanted.dtr.externalUrl).host
   return ask(images, replica.host, { ...admin(wanted, replica), registry })

@@ -30,7 +30,7 @@ import { storeKey } from './storeKey.ts'
 import { used } from './used.ts'
 import { withoutStorage } from './withoutStorage.ts'
 
-/** Docker Trusted Registry, later Mirantis Secure Registry 2.x. */
+/** Product definition of Docker Trusted Registry, later renamed Mirantis Secure Registry 2.x. */
 export const dtr: Product = {
   name: 'dtr',
   wanted: topology => wantedOf(topology) !== undefined,
@@ -44,11 +44,11 @@ export const dtr: Product = {
     if (!wanted || !first) return []
     const { replicas } = wanted.dtr
     return [
-      ...replicas.flatMap(one => replicaIsUp(wanted, one)),
+      ...replicas.flatMap(replica => replicaIsUp(wanted, replica)),
       clusterIsWhole(
         wanted,
         first,
-        replicas.map(one => one.id),
+        replicas.map(replica => replica.id),
       ),
     ]
   },
@@ -62,25 +62,24 @@ export const dtr: Product = {
   model,
 }
 
-/**
- * RethinkDB's members: a replica of the playbook votes when its host carries it, and counts as up when it answers. Members that the
- * playbook does not name vote too, as long as the database knows them: their hosts may be out of reach, so the donor is asked.
- */
+/** Lists the voters of DTR's RethinkDB cluster, including members that the playbook does not name. */
 function quorums(topology: Topology, facts: Facts): readonly Quorum[] {
   const wanted = wantedOf(topology)
   if (!wanted) return []
   const { members, witness, writes } = membersOf(wanted, facts)
-  const ghosts = members.filter(one => one.state === 'ghost').map(one => one.id)
-  const others = members.filter(one => !wanted.dtr.replicas.some(replica => replica.id === one.id))
+  const ghosts = members.filter(member => member.state === 'ghost').map(member => member.id)
+  const others = members.filter(member => !wanted.dtr.replicas.some(replica => replica.id === member.id))
   const through = witness ?? donorOf(wanted, facts)
-  // One that is to move to another port does not answer there yet: the donor is asked for it.
-  const moves = (replica: ReplicaSpec): boolean =>
-    members.some(one => one.id === replica.id && (one.httpsPort ?? replica.httpsPort) !== replica.httpsPort)
-  // One without its storage fails its check, and its database votes all the same.
+  // A replica whose port will change does not listen on the new port yet, so another replica is queried.
+  const changesPort = (replica: ReplicaSpec): boolean =>
+    members.some(
+      member => member.id === replica.id && (member.httpsPort ?? replica.httpsPort) !== replica.httpsPort,
+    )
+  // A replica without storage fails its health check, but its database still votes.
   const cutOff = writes ? withoutStorage(topology, facts) : []
-  // One without copies of tables answers, and the database cannot go on with it.
-  const bare = members.filter(one => one.state === 'half').map(one => one.id)
-  const holdsAll = (id: string): Check => ({
+  // A member without table copies responds to requests but does not help the quorum.
+  const incompleteIds = members.filter(member => member.state === 'half').map(member => member.id)
+  const hasAllTables = (id: string): Check => ({
     ...askMember(wanted, through, id),
     is: { ok: true, fresh: true, present: true, copies: true },
   })
@@ -95,15 +94,15 @@ function quorums(topology: Topology, facts: Facts): readonly Quorum[] {
       voters: [
         ...wanted.dtr.replicas.map(replica => ({
           name: replica.host,
-          // Of a ghost nothing is on its host, and still it counts.
+          // A ghost member has no containers on its host but still counts as a voter.
           member: ghosts.includes(replica.id)
             ? { ...askMember(wanted, through, replica.id), is: {} }
             : { ...askReplica(replica), is: { [replica.id]: {} } },
-          up: bare.includes(replica.id)
-            ? holdsAll(replica.id)
+          up: incompleteIds.includes(replica.id)
+            ? hasAllTables(replica.id)
             : cutOff.includes(replica)
               ? votes(replica.id)
-              : moves(replica)
+              : changesPort(replica)
                 ? isUp(replica.id)
                 : { ...askPing(replica), is: { database: true } },
         })),

@@ -1,20 +1,20 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-/** Pages of the registry's kinds of steps. */
+/** Help pages that `runbook explain` shows for DTR's step kinds. */
 export const kinds: readonly KindPage[] = [
   {
     kind: 'dtr.clear',
-    title: 'Remove the leftover helper of a bootstrapper',
+    title: 'Remove a container left by the DTR installer',
     when: 'A host has a stopped container dtr-phase2: its name blocks the next run.',
-    does: 'Shows the end of its log, then removes it. A running one is never touched.',
-    care: 'Interrupts nobody.',
+    does: 'Prints the end of the container log, then removes the container. A running container is never removed.',
+    care: 'Causes no downtime.',
   },
   {
     kind: 'dtr.start',
     title: 'Start an existing replica',
-    when: 'Its containers and volumes are on its host but do not all run, or it runs and is not healthy.',
-    does: 'Starts its containers and waits until it is healthy. Several that are down are started together, because none becomes healthy before a majority runs.',
-    care: 'Interrupts nobody; its data is used as it is.',
+    when: 'A replica is installed, but some of its containers are stopped or it is unhealthy.',
+    does: 'Starts the containers and waits until the replica is healthy. Several stopped replicas are started together, because none becomes healthy before a majority runs.',
+    care: 'Causes no downtime. The replica keeps its existing data.',
   },
   {
     kind: 'dtr.awake',
@@ -35,7 +35,7 @@ export const kinds: readonly KindPage[] = [
     title: 'Install the first replica',
     when: 'No host has a replica.',
     does: "Runs the bootstrapper's `install` against a manager's own address, never the balancer. Remains of an interrupted run of ours with this same id are cleared; anything else stops the step.",
-    care: 'Interrupts nobody.',
+    care: 'Causes no downtime.',
     sources: ["Docker's knowledge base: container wait error"],
   },
   {
@@ -59,8 +59,8 @@ export const kinds: readonly KindPage[] = [
   {
     kind: 'dtr.remove',
     title: 'Remove a member for good',
-    when: 'A ghost, a broken or half-made member is to be removed, or a member left the playbook (absent.replicas, --prune). Broken ones go before anything joins, to avoid split brain.',
-    does: 'Takes it out of the balancer and gives transfers up to two minutes. Runs `remove` through another member, one id per run. Then checks that the others are healthy and that nothing of it is left on its host.',
+    when: 'A replica is missing, broken or incomplete, or was dropped from the playbook (absent.replicas, --prune). Broken replicas are removed before any join, to avoid split brain.',
+    does: 'Drains the replica in the load balancer and waits up to two minutes for open transfers. Runs `remove` through another member, one id per run. Then checks that the others are healthy and that nothing of it is left on its host.',
     care: 'Irreversible: the id does not come back. A healthy member is removed only while all others are healthy.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/repair-a-single-replica.md',
@@ -68,9 +68,9 @@ export const kinds: readonly KindPage[] = [
   },
   {
     kind: 'dtr.destroy',
-    title: 'Destroy remains that the database does not know',
+    title: 'Delete leftovers of a replica that is not a member',
     when: 'Parts of a replica are on a host, their id is not a member, and the playbook asks for their removal.',
-    does: 'Asks the database once more, then runs `destroy` on that host. On a member it would leave a ghost.',
+    does: 'Confirms that the replica is not a database member, then runs `destroy` on its host. Destroying a member would leave a dead entry in the database.',
     care: 'Irreversible: the volumes of that id are deleted.',
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/destroy.md',
@@ -79,8 +79,8 @@ export const kinds: readonly KindPage[] = [
   },
   {
     kind: 'dtr.upgrade',
-    title: 'Upgrade the registry by one hop',
-    when: 'It runs in an older version. Minor versions cannot be skipped, patches can.',
+    title: 'Upgrade the registry by one minor version',
+    when: 'DTR runs an older version than the playbook specifies. Minor versions cannot be skipped, patches can.',
     does: "Runs the new version's bootstrapper, which replaces the replicas one by one and can be run again after a failure. All members must be healthy, content trust must not be enforced, and a person must vouch for a backup. After the hop to 2.6 it waits until the registry has relinked its blobs, which the next hop would interrupt.",
     care: 'Irreversible. One replica at a time restarts, in an undocumented order. Meanwhile HAProxy sends clients only to the last of the other replicas until one has been upgraded, then to the upgraded ones (unit runbook-steer on the balancer, which ends by itself). If the upgrade begins with that last one, clients may reach it until its checks fail, about two seconds.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/upgrade.md'],
@@ -110,20 +110,20 @@ export const kinds: readonly KindPage[] = [
   },
   {
     kind: 'dtr.close',
-    title: 'Have DTR refuse pushes',
+    title: 'Make DTR read-only',
     when: '`runbook migrate FILE --to NEW --cutover`, before the last images are copied.',
-    does: 'Sets `readOnlyRegistry`. Pulls go on.',
-    care: 'Pushes are refused until clients are led to the open registry. If a later step fails, DTR takes pushes again at once.',
+    does: 'Switches the DTR setting `readOnlyRegistry` on. Pulls keep working.',
+    care: 'Pushes are refused until clients are routed to the new registry. If a later step fails, DTR takes pushes again at once.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/storage-backend-migration.md',
     ],
   },
   {
     kind: 'dtr.open',
-    title: 'Have DTR take pushes again',
-    when: 'At the end of `runbook migrate FILE --to NEW --cutover`, when no client is led to it any more.',
-    does: 'Takes `readOnlyRegistry` back.',
-    care: 'Interrupts nobody. An image that somebody still pushes to a replica by its own address is not in the open registry.',
+    title: 'Make DTR accept pushes again',
+    when: 'At the end of `runbook migrate FILE --to NEW --cutover`, when no client is routed to DTR any more.',
+    does: 'Switches the DTR setting `readOnlyRegistry` off.',
+    care: 'Causes no downtime. An image that somebody still pushes to a replica by its own address is not in the open registry.',
   },
   {
     kind: 'dtr.whole',
@@ -137,7 +137,7 @@ export const kinds: readonly KindPage[] = [
     title: 'Restart a replica that does not recover',
     when: '`runbook recover storage-loss`, for each replica that was unhealthy while its storage was away.',
     does: 'Restarts its containers, so that each mounts its storage again, and waits for /_ping. One replica at a time; one that has recovered by itself is left alone.',
-    care: 'Interrupts that replica, which was serving nobody.',
+    care: 'Restarts only this replica, which was already unable to serve clients.',
     sources: ["Docker's knowledge base: How to properly restart DTR"],
   },
   {

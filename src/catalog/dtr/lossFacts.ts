@@ -5,13 +5,10 @@ import { cluster, ping } from './facts.ts'
 import { admin, type Wanted } from './questions.ts'
 import { dataScript } from './scripts.ts'
 
-/** Files of a database that runs are written all the time, so what counts is the minute. */
+/** A running database writes constantly, so write times are rounded down to the minute. */
 const MINUTE_SECONDS = 60
 
-/**
- * Whether the registry works as this replica tells it. It works while it names its members and every table takes writes. It does not when
- * nobody listens, or when it answers with a server's error, as every replica does once the majority is lost. A refused login says nothing of it.
- */
+/** Whether the database accepts writes. A server error counts as "no", and a rejected login as unknown. */
 export const works: Fact<{ readonly works: boolean }> = {
   name: 'dtr.works',
   about:
@@ -19,15 +16,15 @@ export const works: Fact<{ readonly works: boolean }> = {
   scope: 'cluster',
   probe: args => cluster.probe(args),
   parse(exit, args) {
-    const seen = cluster.parse(exit, args)
-    if (seen === undefined) return undefined
-    if (seen?.code !== undefined) return seen.code >= 500 ? { works: false } : undefined
-    // Where storage is away every member calls itself unwell, and the database works all the same.
-    return { works: seen?.writable === true }
+    const parsed = cluster.parse(exit, args)
+    if (parsed === undefined) return undefined
+    if (parsed?.code !== undefined) return parsed.code >= 500 ? { works: false } : undefined
+    // Check writes instead of health: during a storage outage all members are unhealthy, but the database works.
+    return { works: parsed?.writable === true }
   },
 }
 
-/** Asks with the same command as `dtr.ping`, so it costs nothing beside it. */
+/** Whether a replica sees a database majority. Reuses the command of `dtr.ping`, so it costs no extra request. */
 export const majority: Fact<{ readonly seen: boolean }> = {
   name: 'dtr.majority',
   subject: (_, host) => `the majority of the DTR database as seen from ${host}`,
@@ -50,27 +47,24 @@ export const data: Fact<{ readonly writtenSeconds: number }> = {
   probe: args => ({ argv: ['sh', '-c', dataScript, 'runbook-dtr-data', textArg(args, 'id')] }),
   parse(exit) {
     if (isMissing(exit, 'docker')) return null
-    const seen = fieldsOf(exit.stdout)
-    if (exit.code !== 0 || seen.get('end') !== '1') return undefined
-    if (seen.get('none') === '1') return null
-    const written = Number(seen.get('written'))
+    const parsed = fieldsOf(exit.stdout)
+    if (exit.code !== 0 || parsed.get('end') !== '1') return undefined
+    if (parsed.get('none') === '1') return null
+    const written = Number(parsed.get('written'))
     return Number.isInteger(written) && written > 0
       ? { writtenSeconds: Math.floor(written / MINUTE_SECONDS) * MINUTE_SECONDS }
       : undefined
   },
 }
 
-/** `dtr.works` as one replica tells it. */
 export function askWorks(wanted: Wanted, replica: ReplicaSpec) {
   return ask(works, replica.host, admin(wanted, replica))
 }
 
-/** `dtr.data` of one replica on its host. */
 export function askData({ host, id }: ReplicaSpec) {
   return ask(data, host, { id })
 }
 
-/** `dtr.majority` as one replica sees it. */
 export function askMajority({ host, httpsPort }: ReplicaSpec) {
   return ask(majority, host, { port: httpsPort })
 }

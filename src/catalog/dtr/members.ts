@@ -11,71 +11,68 @@ import type { Part } from './containers.ts'
 import { askCluster, askMark, askPing, askReplica, askSettings, type Wanted } from './questions.ts'
 
 /**
- * How one member of the registry does.
- * - healthy: it reported itself well and lately, and nothing seen on its host speaks against it
- * - stopped: its containers are on its host and do not all run, or the whole engine there is off
- * - half: some of its containers were never made, or tables have no copy on it: the run that should have made it broke off
- * - ghost: its host was looked at and nothing of it is there
- * - failed: none of these; its host is gone, or it runs and is not well
+ * State of one registry member.
+ * - healthy: its last health report is recent and OK
+ * - stopped: some of its containers, or its Docker Engine, are not running
+ * - half: an interrupted install or join left it without some containers or table copies
+ * - ghost: the database lists it, but its host has none of its containers
+ * - failed: its host is gone, or it runs but is unhealthy
  */
 export type MemberState = 'healthy' | 'stopped' | 'half' | 'ghost' | 'failed'
 
-/** A member as the database knows it. */
+/** A database member, combined with the state of its containers. */
 export interface SeenMember {
   readonly id: string
   readonly state: MemberState
-  /** Undefined: nothing that was asked says where it is. */
+  /** Host of the member; undefined if unknown. */
   readonly host: HostName | undefined
-  /** As its containers say; '' when they could not be asked. */
+  /** DTR version of the member's containers; '' if unknown. */
   readonly version: string
   readonly httpPort: number | undefined
   readonly httpsPort: number | undefined
 }
 
-/** Parts of a replica on a host that the database does not know. */
+/** A replica that has containers or volumes on a host but is not a database member. */
 export interface Stray {
   readonly id: string
   readonly host: HostName
 }
 
-/** What all facts together say of the registry. */
+/** The registry's state, combined from the facts of all hosts. */
 export interface Members {
   /**
-   * - told: the database named its members
-   * - no-login: `/_ping`, which needs no login, says that the database works; the login for the member list fails on the server's side
-   * - broken: every answer is a server error, as without a majority
-   * - refused: a replica rejects the login, which says nothing of the database
-   * - silent: no replica answers
+   * Result of the request for the member list.
+   * - told: the database listed its members
+   * - no-login: `/_ping` shows a working database, but the login fails with a server error
+   * - broken: every response is a server error, as after a loss of quorum
+   * - refused: a replica rejects the credentials, so the database's state is unknown
+   * - silent: no replica responds
    */
   readonly database: 'told' | 'no-login' | 'broken' | 'refused' | 'silent'
-  /** Managers whose UCP was not seen to be healthy. */
+  /** Managers that did not pass UCP's health check. */
   readonly failingManagers: readonly HostName[]
-  /** The replica that told. */
+  /** The replica that returned the member list. */
   readonly witness: ReplicaSpec | undefined
-  /** By id. */
+  /** Database members, sorted by id. */
   readonly members: readonly SeenMember[]
-  /** Only when the database told: otherwise nobody knows what is none of its members. */
+  /** Replicas that are not database members. Empty if the member list is unavailable. */
   readonly strays: readonly Stray[]
-  /** Every id of which a host carries containers, with what runs there; also when nobody answers. */
+  /** Every replica that has containers or volumes on a host, even if DTR is down. */
   readonly carried: readonly (Stray & Part)[]
-  /**
-   * Planned replicas of which volumes are left and no container, though no run of ours broke off there: containers were deleted, and the registry may
-   * be made anew from what the volumes hold. Only while nobody answers.
-   */
+  /** Playbook replicas that have data volumes but no containers. Only filled while no replica responds. */
   readonly kept: readonly Stray[]
-  /** Hosts of planned replicas that did not tell what they carry. */
+  /** Replica hosts whose containers could not be listed. */
   readonly untold: readonly HostName[]
-  /** The database takes writes, so a majority of its members is at work, whatever they say of themselves. */
+  /** True if the database accepts writes, which proves that a majority of its members is running. */
   readonly writes: boolean
-  /** The oldest version among the members' containers; undefined when there are none. */
+  /** Oldest DTR version among the members' containers; undefined if there are none. */
   readonly version: string | undefined
-  /** The newest one. */
+  /** Newest DTR version among the members' containers. */
   readonly newest: string | undefined
-  /** They differ: an upgrade stopped half way. */
+  /** True if members run different versions, as after an interrupted upgrade. */
   readonly mixed: boolean
 }
 
-/** Puts together what every host said. Pure. */
 export function membersOf(wanted: Wanted, facts: Facts): Members {
   const { topology, dtr } = wanted
   const carried = usedHosts(topology)
@@ -85,60 +82,61 @@ export function membersOf(wanted: Wanted, facts: Facts): Members {
         .sort(([a], [b]) => (a < b ? -1 : 1))
         .map(([id, part]) => ({ ...part, id, host })),
     )
-  const told = dtr.replicas.flatMap(one => {
-    const seen = answerTo(askCluster(wanted, one), facts)
-    return seen ? [{ one, seen }] : []
+  const responses = dtr.replicas.flatMap(replica => {
+    const status = answerTo(askCluster(wanted, replica), facts)
+    return status ? [{ replica, status }] : []
   })
-  const telling = told.filter(({ seen }) => seen.members)
-  // Who still counts on a member that has let go of it tells of a registry that was: it came back after a repair had gone on without it.
-  const witnesses = telling.filter(
-    ({ one, seen }) => !telling.some(other => seen.members?.[other.one.id] && !other.seen.members?.[one.id]),
+  const memberLists = responses.filter(({ status }) => status.members)
+  // Ignore a replica that lists a peer which no longer lists it: an emergency repair has dropped that replica.
+  const witnesses = memberLists.filter(
+    ({ replica, status }) =>
+      !memberLists.some(other => status.members?.[other.replica.id] && !other.status.members?.[replica.id]),
   )
-  const { one: witness, seen } =
-    witnesses.find(({ one }) => answerTo(askPing(one), facts)?.code === 200) ?? witnesses[0] ?? {}
+  const { replica: witness, status } =
+    witnesses.find(({ replica }) => answerTo(askPing(replica), facts)?.code === 200) ?? witnesses[0] ?? {}
   const places = witness && answerTo(askSettings(wanted, witness), facts)?.replicas
-  const members = Object.entries(seen?.members ?? {})
+  const members = Object.entries(status?.members ?? {})
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([id, said]): SeenMember => {
-      const own = carried.find(one => one.id === id)
+    .map(([id, reported]): SeenMember => {
+      const onHost = carried.find(replica => replica.id === id)
       const placed = places?.[id]
-      const planned = dtr.replicas.find(one => one.id === id)
-      const host = own?.host ?? planned?.host ?? (placed?.node || undefined)
+      const planned = dtr.replicas.find(replica => replica.id === id)
+      const host = onHost?.host ?? planned?.host ?? (placed?.node || undefined)
       const stateOf = (): MemberState => {
         if (host !== undefined && engineIsOff(topology, facts, host)) return 'stopped'
-        if (own?.half || said.copies === false) return 'half'
-        const isThere = own !== undefined && own.containers > 0
+        if (onHost?.half || reported.copies === false) return 'half'
+        const isThere = onHost !== undefined && onHost.containers > 0
         if (!isThere && host !== undefined && answerTo(askReplica({ host }), facts) !== undefined)
           return 'ghost'
-        if (isThere && !own.running) return 'stopped'
-        return isWell(said) ? 'healthy' : 'failed'
+        if (isThere && !onHost.running) return 'stopped'
+        return isWell(reported) ? 'healthy' : 'failed'
       }
       return {
         id,
         state: stateOf(),
         host,
-        version: own?.version ?? '',
+        version: onHost?.version ?? '',
         httpPort: placed?.httpPort ?? undefined,
         httpsPort: placed?.httpsPort ?? undefined,
       }
     })
-  const ids = new Set(members.map(one => one.id))
-  // What has stopped has a version too; parts that no database knows say nothing of the registry's.
+  const ids = new Set(members.map(member => member.id))
+  // Include the versions of stopped members, but not those of replicas outside the database.
   const versions = carried
-    .filter(one => one.version !== '' && (!witness || ids.has(one.id)))
-    .map(one => one.version)
+    .filter(replica => replica.version !== '' && (!witness || ids.has(replica.id)))
+    .map(replica => replica.version)
     .sort(compareVersions)
-  const codes = told.flatMap(({ seen }) => seen.code ?? [])
+  const codes = responses.flatMap(({ status }) => status.code ?? [])
   const isKept = ({ id, host, containers }: (typeof carried)[number]): boolean => {
-    const planned = dtr.replicas.find(one => one.id === id && one.host === host)
+    const planned = dtr.replicas.find(replica => replica.id === id && replica.host === host)
     return planned !== undefined && containers === 0 && answerTo(askMark(planned), facts)?.ours !== true
   }
   const failingManagers = wanted.ucp.managers.filter(host => !holds(isHealthy(wanted.ucp, host), facts))
   const databaseState = (): Members['database'] => {
     if (witness) return 'told'
     if (codes.some(code => code < 500)) return 'refused'
-    const works = dtr.replicas.some(one => answerTo(askPing(one), facts)?.database === true)
-    // A login at a manager without power may time out, and then there is no status code.
+    const works = dtr.replicas.some(replica => answerTo(askPing(replica), facts)?.database === true)
+    // A login through a powered-off manager may time out without a status code.
     if (works && (codes.length > 0 || failingManagers.length > 0)) return 'no-login'
     return codes.length === 0 ? 'silent' : 'broken'
   }
@@ -147,20 +145,22 @@ export function membersOf(wanted: Wanted, facts: Facts): Members {
     failingManagers,
     witness,
     members,
-    strays: witness ? carried.filter(one => !ids.has(one.id)).map(({ id, host }) => ({ id, host })) : [],
+    strays: witness
+      ? carried.filter(replica => !ids.has(replica.id)).map(({ id, host }) => ({ id, host }))
+      : [],
     carried,
     kept: witness || codes.length > 0 ? [] : carried.filter(isKept).map(({ id, host }) => ({ id, host })),
     untold: dtr.replicas
-      .filter(one => answerTo(askReplica(one), facts) === undefined)
+      .filter(replica => answerTo(askReplica(replica), facts) === undefined)
       .map(({ host }) => host),
-    writes: seen?.writable === true,
+    writes: status?.writable === true,
     version: versions[0],
     newest: versions.at(-1),
     mixed: new Set(versions).size > 1,
   }
 }
 
-/** Nobody can tell what a host carries whose engine is installed and off. */
+/** True if the host's Docker Engine is installed but stopped, so its containers cannot be listed. */
 export function engineIsOff(topology: Topology, facts: Facts, host: HostName): boolean {
   const engine = answerTo(askEngine(topology, host), facts)
   return answerTo(askReplica({ host }), facts) === undefined && engine?.running === false

@@ -1,10 +1,7 @@
-/**
- * What the bootstrapper prints, by captured output of 2.6 and 2.7: see test/fixtures/dtr. Levels and messages; the
- * twin prints them in key-value form, as without a terminal.
- */
+/** Log level and text of a line from DTR's installer, as captured from 2.6 and 2.7 in test/fixtures/dtr. */
 export type Message = readonly ['info' | 'warning' | 'fatal', string]
 
-/** Components of a replica, in the order they are started. */
+/** Containers of a replica, in start order. */
 export const COMPONENTS = [
   'rethinkdb',
   'registry',
@@ -99,7 +96,7 @@ export function joinMessages(
   ]
 }
 
-/** The refusal of a join, as Docker's knowledge base quotes it. */
+/** Returns the error of a refused join, as quoted in Docker's knowledge base. */
 export function unhealthyText(ids: readonly string[]): string {
   return (
     'This DTR has replicas that are not working correctly. Make sure existing DTR replicas are healthy before joining new ones. ' +
@@ -107,16 +104,16 @@ export function unhealthyText(ids: readonly string[]): string {
   )
 }
 
-/** How the first phase reports that the second failed, from the same article. */
+/** Returns the installer's error for a failed second phase, as quoted in Docker's knowledge base. */
 export function phaseTwoText(image: string): string {
   return `Failed to execute phase2: Problem running container 'dtr-phase2' from image '${image}': non-zero return code returned from ${image} : 1`
 }
 
-/** What the manual says one gets while administrators may not run containers on DTR nodes. */
+/** The documented error when administrators may not run containers on DTR nodes. */
 export const NO_NODES =
   'Error response from daemon: {"message":"could not find any nodes on which the container could be created"}'
 
-/** What the engine says of a name in use; that two runs meet here follows from the fixed name. */
+/** Returns Docker's name conflict error, which occurs when two installer runs overlap. */
 export function clashText(image: string): string {
   return `Problem running container 'dtr-phase2' from image '${image}': Error response from daemon: Conflict. The container name "/dtr-phase2" is already in use`
 }

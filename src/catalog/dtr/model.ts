@@ -19,26 +19,28 @@ import { dataLines, wipe } from './modelRepair.ts'
 import { copiesOn, imagesOn, keepTags } from './modelStorage.ts'
 import { pingOf, replicaOn, stamp, twinDtr } from './state.ts'
 
-/** How the twin's registry answers: bootstrapper, API over a replica's loopback, and our named scripts. */
+/** Simulates DTR's installer, its HTTP API and the shell scripts in scripts.ts. */
 export const model: Model = (line, host, estate) => {
-  const [program, ...words] = line.argv
-  if (program === 'docker' && words.includes('run') && words.some(word => /(^|\/)dtr:\d/.test(word)))
+  const [program, ...args] = line.argv
+  if (program === 'docker' && args.includes('run') && args.some(word => /(^|\/)dtr:\d/.test(word)))
     return bootstrapper(line, estate)
-  if (program === 'curl') return overHttp(words, line.stdin ?? '', host, estate)
-  if (program !== 'sh' || words[0] !== '-c') return undefined
-  const named = words[2] ?? ''
-  return named.startsWith('runbook-dtr-') ? script(named, words.slice(3), line, host, estate) : undefined
+  if (program === 'curl') return overHttp(args, line.stdin ?? '', host, estate)
+  if (program !== 'sh' || args[0] !== '-c') return undefined
+  const scriptName = args[2] ?? ''
+  return scriptName.startsWith('runbook-dtr-')
+    ? script(scriptName, args.slice(3), line, host, estate)
+    : undefined
 }
 
 function script(
-  named: string,
-  words: readonly string[],
+  scriptName: string,
+  args: readonly string[],
   line: Line,
   host: string,
   estate: Estate,
 ): Exit | Pending | undefined {
   const stdin = line.stdin ?? ''
-  switch (named) {
+  switch (scriptName) {
     case 'runbook-dtr-cluster':
     case 'runbook-dtr-unknown':
     case 'runbook-dtr-settings':
@@ -47,13 +49,13 @@ function script(
     case 'runbook-dtr-storekey':
     case 'runbook-dtr-api':
       if (!osOf(estate, host).curl) return notFound('curl')
-      return api(named, words, stdin, host, estate)
+      return api(scriptName, args, stdin, host, estate)
   }
-  if (named === 'runbook-dtr-steady') return { tookMs: 35_000, finish: () => exit(0) }
-  if (named === 'runbook-dtr-mark')
-    return exit(0, estate.hosts[host]?.files[`/run/runbook-dtr-${words[0] ?? ''}`] ? 'ours\n' : 'none\n')
-  if (named === 'runbook-dtr-webcertificate')
-    return replicaOn(estate, host, Number(words[0])) === undefined
+  if (scriptName === 'runbook-dtr-steady') return { tookMs: 35_000, finish: () => exit(0) }
+  if (scriptName === 'runbook-dtr-mark')
+    return exit(0, estate.hosts[host]?.files[`/run/runbook-dtr-${args[0] ?? ''}`] ? 'ours\n' : 'none\n')
+  if (scriptName === 'runbook-dtr-webcertificate')
+    return replicaOn(estate, host, Number(args[0])) === undefined
       ? exit(4, '', 'nothing answers with a certificate\n')
       : exit(
           0,
@@ -66,7 +68,7 @@ function script(
       '',
       'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n',
     )
-  switch (named) {
+  switch (scriptName) {
     case 'runbook-dtr-replica':
       return parts(host, estate)
     case 'runbook-dtr-used':
@@ -74,18 +76,18 @@ function script(
     case 'runbook-dtr-sweep':
       return sweepAway(host, estate)
     case 'runbook-dtr-mount': {
-      const options = peekEngine(estate, host).volumes[`dtr-registry-nfs-${words[0] ?? ''}`]?.options['o']
+      const options = peekEngine(estate, host).volumes[`dtr-registry-nfs-${args[0] ?? ''}`]?.options['o']
       return exit(0, `${options === undefined ? 'none=1' : `options=${options}`}\nend=1\n`)
     }
     case 'runbook-dtr-copied':
-      return copiesOn(words, host, estate)
+      return copiesOn(args, host, estate)
     case 'runbook-dtr-ports':
       return frontLines(host, estate)
     case 'runbook-dtr-image':
       clearHelper(estate, host)
       return {
         tookMs: 20_000,
-        finish: () => exit(0, `Status: Downloaded newer image for ${words[0] ?? ''}\n`),
+        finish: () => exit(0, `Status: Downloaded newer image for ${args[0] ?? ''}\n`),
       }
     case 'runbook-dtr-install':
     case 'runbook-dtr-restore':
@@ -99,36 +101,35 @@ function script(
       return exit(0)
     }
     case 'runbook-dtr-data':
-      return dataLines(estate, host, words[0] ?? '')
+      return dataLines(estate, host, args[0] ?? '')
     case 'runbook-dtr-wipe':
-      return wipe(estate, host, words[0] ?? '')
+      return wipe(estate, host, args[0] ?? '')
     case 'runbook-dtr-anew': {
-      const known = api('runbook-dtr-unknown', words.slice(1), stdin, host, estate)
-      return known.code === 3 && words[0] === 'ours'
-        ? bootstrapper({ ...line, argv: words.slice(3) }, estate)
+      const known = api('runbook-dtr-unknown', args.slice(1), stdin, host, estate)
+      return known.code === 3 && args[0] === 'ours'
+        ? bootstrapper({ ...line, argv: args.slice(3) }, estate)
         : known
     }
     case 'runbook-dtr-leave': {
-      const known = api('runbook-dtr-unknown', words, stdin, host, estate)
-      return known.code === 3 ? bootstrapper({ ...line, argv: words.slice(2) }, estate) : known
+      const known = api('runbook-dtr-unknown', args, stdin, host, estate)
+      return known.code === 3 ? bootstrapper({ ...line, argv: args.slice(2) }, estate) : known
     }
     case 'runbook-dtr-login':
-      return request(estate, host, Number(words[0]), stdin, 'GET', '/api/v0/meta/cluster_status')?.code ===
-        200
+      return request(estate, host, Number(args[0]), stdin, 'GET', '/api/v0/meta/cluster_status')?.code === 200
         ? exit(0)
-        : bootstrapper({ ...line, argv: words.slice(1) }, estate)
+        : bootstrapper({ ...line, argv: args.slice(1) }, estate)
     case 'runbook-dtr-try': {
-      const ended = bootstrapper({ ...line, argv: words }, estate)
+      const ended = bootstrapper({ ...line, argv: args }, estate)
       return 'finish' in ended ? ended : { ...ended, code: 0 }
     }
     case 'runbook-dtr-start':
     case 'runbook-dtr-restart':
-      return start(words[0] ?? '', host, estate)
+      return start(args[0] ?? '', host, estate)
   }
   return undefined
 }
 
-/** One that has ended. */
+/** Removes the dtr-phase2 container if it has exited. */
 function clearHelper(estate: Estate, host: string): void {
   const { containers } = engineState(estate, host)
   const helper = containers['dtr-phase2']
@@ -139,8 +140,8 @@ function parts(host: string, estate: Estate): Exit {
   const names = Object.entries(containersOn(estate, host))
     .filter(([name]) => name.includes('dtr-'))
     .map(
-      ([name, one]) =>
-        `${name}|${one.labels['com.docker.dtr.version'] ?? ''}|${statusText(one, estate.clockMs)}|${stamp(one.startsMs).slice(0, 19).replace('T', ' ')} +0000 UTC|${portsOf(name, one, estate)}\n`,
+      ([name, container]) =>
+        `${name}|${container.labels['com.docker.dtr.version'] ?? ''}|${statusText(container, estate.clockMs)}|${stamp(container.startsMs).slice(0, 19).replace('T', ' ')} +0000 UTC|${portsOf(name, container, estate)}\n`,
     )
   const volumes = Object.keys(peekEngine(estate, host).volumes)
     .filter(name => name.includes('dtr-'))
@@ -156,21 +157,23 @@ function sweepAway(host: string, estate: Estate): Exit {
     for (const name of Object.keys(kind))
       if (/^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$/.test(name)) Reflect.deleteProperty(kind, name)
   const left = Object.keys(estate.hosts).some(name =>
-    Object.keys(peekEngine(estate, name).containers).some(one => one.startsWith('dtr-rethinkdb-')),
+    Object.keys(peekEngine(estate, name).containers).some(container =>
+      container.startsWith('dtr-rethinkdb-'),
+    ),
   )
-  // The database is gone with the last of its members.
+  // Removing the last member also deletes the database.
   if (!left) Reflect.deleteProperty(estate.shared, 'dtr')
   return exit(0)
 }
 
 function frontLines(host: string, estate: Estate): Exit {
-  const lines = Object.entries(containersOn(estate, host)).flatMap(([name, one]) =>
-    name.startsWith('dtr-nginx-') ? [`${name}|${one.image}|${portsOf(name, one, estate)}\n`] : [],
+  const lines = Object.entries(containersOn(estate, host)).flatMap(([name, container]) =>
+    name.startsWith('dtr-nginx-') ? [`${name}|${container.image}|${portsOf(name, container, estate)}\n`] : [],
   )
   return exit(0, `${lines.join('')}end\n`)
 }
 
-/** What a container publishes: the front of a replica alone does. */
+/** Formats the Ports column of `docker ps`. Only a replica's nginx container publishes ports. */
 function portsOf(name: string, { exitCode }: TwinContainer, estate: Estate): string {
   const known = twinDtr(estate)?.members[name.replace('dtr-nginx-', '')]
   return exitCode === null && known
@@ -179,79 +182,86 @@ function portsOf(name: string, { exitCode }: TwinContainer, estate: Estate): str
 }
 
 function start(id: string, host: string, estate: Estate): Exit | Pending {
-  const own = Object.entries(engineState(estate, host).containers).filter(
+  const replicaContainers = Object.entries(engineState(estate, host).containers).filter(
     ([name]) => name.startsWith('dtr-') && name.endsWith(`-${id}`),
   )
-  if (own.length === 0) return exit(3, '', `runbook: no container of replica ${id} is on this host\n`)
+  if (replicaContainers.length === 0)
+    return exit(3, '', `runbook: no container of replica ${id} is on this host\n`)
   if (nodeOf(estate, host)?.node.availability === 'drain')
     return exit(1, '', 'Error response from daemon: network dtr-ol not found\n')
   return {
     tookMs: 15_000,
-    finish: now => {
-      for (const [name] of own) {
-        const one = engineState(now, host).containers[name]
-        if (one)
-          Object.assign(one, {
+    finish: current => {
+      for (const [name] of replicaContainers) {
+        const container = engineState(current, host).containers[name]
+        if (container)
+          Object.assign(container, {
             exitCode: null,
-            startsMs: now.clockMs,
-            healthyMs: one.healthyMs === null ? null : now.clockMs + 20_000,
+            startsMs: current.clockMs,
+            healthyMs: container.healthyMs === null ? null : current.clockMs + 20_000,
           })
       }
-      const known = twinDtr(now)?.members[id]
+      const known = twinDtr(current)?.members[id]
       if (known) Reflect.deleteProperty(known, 'downFromMs')
       if (known) Reflect.deleteProperty(known, 'staleMount')
-      return exit(0, own.map(([name]) => `${name}\n`).join(''))
+      return exit(0, replicaContainers.map(([name]) => `${name}\n`).join(''))
     },
   }
 }
 
-function api(named: string, words: readonly string[], stdin: string, host: string, estate: Estate): Exit {
-  if (named === 'runbook-dtr-api') {
-    const [method = '', port = '', path = '', codes = ''] = words
+function api(scriptName: string, args: readonly string[], stdin: string, host: string, estate: Estate): Exit {
+  if (scriptName === 'runbook-dtr-api') {
+    const [method = '', port = '', path = '', codes = ''] = args
     const answer = request(estate, host, Number(port), stdin, method, path)
     if (!answer) return nobodyListens(Number(port))
     return codes.split(' ').includes(String(answer.code))
       ? exit(0)
       : exit(22, '', `${answer.body}\n${answer.code}\n`)
   }
-  if (named === 'runbook-dtr-images') return imagesOn(words, stdin, host, estate)
-  const port = Number(words[0])
-  if (named === 'runbook-dtr-storekey') {
+  if (scriptName === 'runbook-dtr-images') return imagesOn(args, stdin, host, estate)
+  const port = Number(args[0])
+  if (scriptName === 'runbook-dtr-storekey') {
     const [wanted = '', ...login] = stdin.split('\n')
     const answer = request(estate, host, port, login.join('\n'), 'GET', '/api/v0/admin/settings/registry')
     if (!answer) return nobodyListens(port)
     if (answer.code !== 200)
       return exit(22, '', `curl: (22) The requested URL returned error: ${answer.code}\n`)
-    const has = twinDtr(estate)?.storage['accesskey']
-    return exit(0, `key=${has === undefined ? 'none' : has === wanted ? 'same' : 'other'}\nend=1\n`)
+    const storedKey = twinDtr(estate)?.storage['accesskey']
+    return exit(
+      0,
+      `key=${storedKey === undefined ? 'none' : storedKey === wanted ? 'same' : 'other'}\nend=1\n`,
+    )
   }
-  if (named === 'runbook-dtr-keep') return keepTags(port, stdin, host, estate)
+  if (scriptName === 'runbook-dtr-keep') return keepTags(port, stdin, host, estate)
   const get = (path: string) => request(estate, host, port, stdin, 'GET', path)
   const status = get('/api/v0/meta/cluster_status')
   if (!status)
     return {
       ...nobodyListens(port),
-      stdout: named === 'runbook-dtr-cluster' ? secondsLine(estate, host) : '',
+      stdout: scriptName === 'runbook-dtr-cluster' ? secondsLine(estate, host) : '',
     }
-  if (named === 'runbook-dtr-cluster')
+  if (scriptName === 'runbook-dtr-cluster')
     return exit(0, `${secondsLine(estate, host)}${status.body}\n${status.code}\n`)
-  if (named === 'runbook-dtr-unknown') {
+  if (scriptName === 'runbook-dtr-unknown') {
     if (status.code !== 200) return exit(22, '', `${status.body}\n${status.code}\n`)
-    const known = twinDtr(estate)?.members[words[1] ?? ''] !== undefined
+    const known = twinDtr(estate)?.members[args[1] ?? ''] !== undefined
     return known
-      ? exit(3, '', `runbook: the registry already knows replica ${words[1] ?? ''}, and it is not healthy.\n`)
+      ? exit(3, '', `runbook: the registry already knows replica ${args[1] ?? ''}, and it is not healthy.\n`)
       : exit(0)
   }
-  const three = [
+  const responses = [
     '/api/v0/meta/settings',
     '/api/v0/admin/settings/registry',
     '/api/v0/repositories?pageSize=1',
   ].map(get)
-  return exit(0, `${three.map(one => `${one?.body ?? ''}\n${one?.code ?? 0}\n`).join('')}end\n`)
+  return exit(
+    0,
+    `${responses.map(response => `${response?.body ?? ''}\n${response?.code ?? 0}\n`).join('')}end\n`,
+  )
 }
 
-function overHttp(words: readonly string[], stdin: string, host: string, estate: Estate): Exit | undefined {
-  const address = words.at(-1) ?? ''
+function overHttp(args: readonly string[], stdin: string, host: string, estate: Estate): Exit | undefined {
+  const address = args.at(-1) ?? ''
   const features = /^https:\/\/127\.0\.0\.1:(\d+)(\/api\/v0\/meta\/features)$/.exec(address)
   if (features) {
     if (!osOf(estate, host).curl) return notFound('curl')
@@ -265,7 +275,7 @@ function overHttp(words: readonly string[], stdin: string, host: string, estate:
     return answer ? exit(0, answer.body) : nobodyListens(Number(jobs[1]))
   }
   const found = /^https:\/\/127\.0\.0\.1:(\d+)(\/_ping|\/ca)$/.exec(address)
-  if (!found || words.includes('runbook-ucp')) return undefined
+  if (!found || args.includes('runbook-ucp')) return undefined
   if (!osOf(estate, host).curl) return notFound('curl')
   const port = Number(found[1])
   const ping = pingOf(estate, host, port)

@@ -19,7 +19,7 @@ import {
   unwellOf,
 } from './state.ts'
 
-/** curl's own words when nobody listens. */
+/** Returns curl's error for a refused connection. */
 export function nobodyListens(port: number): Exit {
   return exit(
     7,
@@ -28,17 +28,17 @@ export function nobodyListens(port: number): Exit {
   )
 }
 
-/** The login in curl configuration is the administrator's, as far as the registry can ask UCP. */
+/** True if the curl config has the administrator's credentials and DTR can verify them with UCP. */
 export function isAdmin(estate: Estate, config: string): boolean {
   const ucp = twinUcp(estate)
   const login = /^user = (".*")$/m.exec(config)?.[1]
   if (!ucp || login === undefined || !trustsUcp(estate)) return false
   const [name, ...rest] = (JSON.parse(login) as string).split(':')
-  const sum = createHash('sha256').update(rest.join(':')).digest('hex')
-  return name === ucp.adminUsername && sum === ucp.adminPasswordSha256
+  const passwordHash = createHash('sha256').update(rest.join(':')).digest('hex')
+  return name === ucp.adminUsername && passwordHash === ucp.adminPasswordSha256
 }
 
-/** One request of an administrator to the replica on this host: body and status; undefined when nobody listens. */
+/** Simulates an API request to the replica on this host. Returns undefined if nothing listens on the port. */
 export function request(
   estate: Estate,
   host: string,
@@ -87,13 +87,13 @@ export function request(
   return { code: 404, body: '{"errors":[{"code":"NOT_FOUND"}]}' }
 }
 
-/** `data = "…"` of curl configuration. */
+/** Extracts the request body from the `data = "…"` line of a curl config. */
 export function bodyOf(config: string): string {
   const data = /^data = (".*")$/m.exec(config)?.[1]
   return data === undefined ? '' : (JSON.parse(data) as string)
 }
 
-/** In the shape of the API of DTR 2.7, see test/fixtures/dtr/cluster_status.json. */
+/** Builds the response in the format of DTR 2.7; see test/fixtures/dtr/cluster_status.json. */
 function clusterStatus(estate: Estate, dtr: TwinDtr): string {
   const ids = Object.keys(dtr.members)
   const up = ids.filter(id => isRunning(estate, id, dtr.members[id]?.host ?? ''))
@@ -102,7 +102,7 @@ function clusterStatus(estate: Estate, dtr: TwinDtr): string {
     const last = reportedMs(estate, dtr, id)
     if (last === undefined) return `Replica reported health too long ago: ${stamp(0)}`
     if (estate.clockMs - last > 240_000) return `Replica reported health too long ago: ${stamp(last)}`
-    // A cache: what a dead replica last said of itself stands there until somebody finds it too old. One that runs says what its /_ping does.
+    // DTR caches health reports, so a dead replica stays "OK" until its report expires.
     return up.includes(id) ? (unwellOf(estate, dtr, id) ?? 'OK') : 'OK'
   }
   const servers = up.map(id => ({
@@ -162,7 +162,7 @@ function clusterStatus(estate: Estate, dtr: TwinDtr): string {
       table_status: tables,
     },
     replica_health: Object.fromEntries(ids.map(id => [id, health(id)])),
-    // Each writes the time of its own clock.
+    // Each replica stamps its report with its own host's clock.
     replica_timestamp: Object.fromEntries(
       Object.entries(dtr.members).map(([id, { host }]) => [
         id,
@@ -182,12 +182,12 @@ function settings(dtr: TwinDtr, id: string): string {
     createRepositoryOnPush: false,
     replicaID: id,
     replicaSettings: Object.fromEntries(
-      Object.entries(dtr.members).map(([key, one]) => [
+      Object.entries(dtr.members).map(([key, member]) => [
         key,
-        { HTTPPort: one.httpPort, HTTPSPort: one.httpsPort, node: one.host },
+        { HTTPPort: member.httpPort, HTTPSPort: member.httpsPort, node: member.host },
       ]),
     ),
-    // Without one that was given it has made its own.
+    // DTR serves a self-generated certificate unless a custom one was set.
     webTLSCert: dtr.webCertificate ?? dtr.ca,
     webTLSCA: dtr.webAuthority ?? dtr.ca,
     storageVolume: dtr.storage.kind === 'path' ? dtr.storage['path'] : '',
@@ -208,21 +208,21 @@ function storageSection(dtr: TwinDtr): object {
 function setStorage(
   dtr: TwinDtr,
   body: string,
-  keeps = false,
+  keepMetadata = false,
 ): { readonly code: number; readonly body: string } {
-  // Pretended secrets are no JSON, which the key of a bucket at Google is.
+  // Simulated secrets are not valid JSON, so replace the GCS credentials before parsing.
   const sent = JSON.parse(body.replace(/("credentials":)[^{][^}]*/, '$1{}')) as {
     storage?: { [name: string]: { [key: string]: MutableJson } }
   }
   const kind = ['s3', 'azure', 'gcs', 'swift'].find(name => sent.storage?.[name] !== undefined)
   if (kind === undefined) return { code: 400, body: '{"errors":[{"code":"INVALID_SETTINGS"}]}' }
-  // From 2.6 on a change of storage without keep_metadata starts an empty metadata store.
-  if (!keeps) dtr.tags = {}
+  // Since DTR 2.6, changing the storage without keep_metadata erases all tags.
+  if (!keepMetadata) dtr.tags = {}
   dtr.storage = { ...sent.storage?.[kind], kind }
   return { code: 202, body: '' }
 }
 
-/** The first lines of `clusterScript`. */
+/** Returns the timestamp line that `clusterStatusScript` prints first. */
 export function secondsLine(estate: Estate, host: string): string {
   return `${hostSeconds(estate, host)}\n`
 }

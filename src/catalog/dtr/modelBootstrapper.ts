@@ -22,10 +22,10 @@ import { mountOptions, nfsVolume, print, refuse, start, takesMs, unfitEntry } fr
 import { reconfigure, takeAway, upgrade } from './modelChanges.ts'
 import { hostOfNode, isRunning, textOf, type TwinDtr, twinDtr } from './state.ts'
 
-/** Path of the mark that `runScript` keeps. */
+/** Path of the marker file that `guardedRunScript` keeps during an install or join. */
 const markOf = (id: string): string => `/run/runbook-dtr-${id}`
 
-/** `runScript` around a bootstrapper: clears what a marked run left, refuses what nobody explains, then runs. */
+/** Simulates `guardedRunScript`: cleans up after an interrupted run, refuses other leftovers, then runs the installer. */
 export function marked(line: Line, host: string, estate: Estate): Exit | Pending {
   const [, , , , id = '', ...command] = line.argv
   const engine = engineState(estate, host)
@@ -33,8 +33,8 @@ export function marked(line: Line, host: string, estate: Estate): Exit | Pending
   const parts = [...Object.keys(engine.containers), ...Object.keys(engine.volumes)].filter(name =>
     new RegExp(`^dtr-[a-z-]+-${id}$`).test(name),
   )
-  const ours = files[markOf(id)] !== undefined
-  if (parts.length > 0 && !ours) {
+  const hasMarker = files[markOf(id)] !== undefined
+  if (parts.length > 0 && !hasMarker) {
     return exit(
       3,
       '',
@@ -49,20 +49,20 @@ export function marked(line: Line, host: string, estate: Estate): Exit | Pending
   if (helper && helper.exitCode !== null) Reflect.deleteProperty(engine.containers, 'dtr-phase2')
   files[markOf(id)] = { content: '', mode: '0644' }
   const answer = bootstrapper({ ...line, argv: command }, estate, host)
-  const done = (result: Exit, now: Estate): Exit => {
-    if (result.code === 0) Reflect.deleteProperty(now.hosts[host]?.files ?? {}, markOf(id))
+  const done = (result: Exit, current: Estate): Exit => {
+    if (result.code === 0) Reflect.deleteProperty(current.hosts[host]?.files ?? {}, markOf(id))
     return result
   }
   if (!('finish' in answer)) return done(answer, estate)
   return {
     ...answer,
-    finish: now => done(answer.finish(now), now),
-    // Its containers end with it.
-    stop: now => Reflect.deleteProperty(engineState(now, host).containers, 'dtr-phase2'),
+    finish: current => done(answer.finish(current), current),
+    // Stopping the command also removes its helper container.
+    stop: current => Reflect.deleteProperty(engineState(current, host).containers, 'dtr-phase2'),
   }
 }
 
-/** `docker run … IMAGE install|join|remove|destroy …`. */
+/** Simulates a command of DTR's installer image, such as `docker run … IMAGE install`. */
 export function bootstrapper(line: Line, estate: Estate, host?: string): Exit | Pending {
   const at = line.argv.findIndex(word => /(^|\/)dtr:\d/.test(word))
   const image = line.argv[at] ?? ''
@@ -103,7 +103,7 @@ export function bootstrapper(line: Line, estate: Estate, host?: string): Exit | 
   if (verb === 'upgrade') return upgrade(image, flag, estate)
   if (verb === 'reconfigure') return reconfigure(image, flags, line.env, estate)
   if (verb === 'restore') {
-    // The archive comes on standard input, out of the file that the script before the command names.
+    // The wrapper script pipes the backup archive to stdin; its first argument is the archive's path.
     const tar = pretendUntar(estate.hosts[host ?? '']?.files[line.argv[4] ?? '']?.content ?? '')
     return restore(tar, image, flag, add('install', image, flag, estate))
   }
@@ -119,7 +119,7 @@ function add(
   const node = flag('--ucp-node')
   const target = hostOfNode(estate, node)
   const swarm = target === undefined ? undefined : swarmOf(estate, target)?.swarm
-  const known = Object.values(swarm?.nodes ?? {}).find(one => one.hostname === node)
+  const known = Object.values(swarm?.nodes ?? {}).find(entry => entry.hostname === node)
   if (target === undefined || !known || !nodeIsUp(estate, known))
     return refuse(`The node ${node} was not found in the UCP cluster`)
   const id = flag('--replica-id') || randomId(node)
@@ -140,8 +140,11 @@ function add(
     const donor = flag('--existing-replica-id')
     const unfit = unfitEntry(estate, dtr, donor, image)
     if (unfit !== undefined && isRunning(estate, donor, dtr.members[donor]?.host ?? '')) return refuse(unfit)
-    const bad = Object.entries(dtr.members).filter(([one, { host }]) => !isRunning(estate, one, host))
-    if (bad.length > 0) return refuse(unhealthyText(bad.map(([one]) => one)), phaseTwoText(image))
+    const unhealthy = Object.entries(dtr.members).filter(
+      ([entry, { host }]) => !isRunning(estate, entry, host),
+    )
+    if (unhealthy.length > 0)
+      return refuse(unhealthyText(unhealthy.map(([entry]) => entry)), phaseTwoText(image))
   }
   const engine = engineState(estate, target)
   const version = image.slice(image.lastIndexOf(':') + 1)
@@ -154,49 +157,49 @@ function add(
   const given = verb === 'install' ? flag('--nfs-options') : mountOptions(estate, dtr, donor)
   if (nfs !== '') engine.volumes[`dtr-registry-nfs-${id}`] = nfsVolume(nfs, given)
   return {
-    tookMs: takeTrouble(estate, target, one => one === 'hangs') === undefined ? takesMs[verb] : HANGS_MS,
+    tookMs: takeTrouble(estate, target, entry => entry === 'hangs') === undefined ? takesMs[verb] : HANGS_MS,
     goesOn: true,
-    finish: now => {
-      const there = engineState(now, target)
-      const trouble = takeTrouble(now, target)
-      start(now, target, id, image, version, trouble === 'half' ? 5 : undefined)
-      if (trouble !== undefined) {
-        const helper = there.containers['dtr-phase2']
+    finish: current => {
+      const targetEngine = engineState(current, target)
+      const fault = takeTrouble(current, target)
+      start(current, target, id, image, version, fault === 'half' ? 5 : undefined)
+      if (fault !== undefined) {
+        const helper = targetEngine.containers['dtr-phase2']
         if (helper) helper.exitCode = 1
-        const known = twinDtr(now)
-        if (known && (trouble === 'half' || trouble === 'bare'))
-          known.members[id] = { host: target, ...ports, joinedMs: now.clockMs, bare: true }
+        const known = twinDtr(current)
+        if (known && (fault === 'half' || fault === 'bare'))
+          known.members[id] = { host: target, ...ports, joinedMs: current.clockMs, bare: true }
         return refuse(
           'Polling failed with 50 attempts 10s apart: database dtr2 does not exist',
           phaseTwoText(image),
         )
       }
-      const joined = swarmOf(now, target)?.swarm
+      const joined = swarmOf(current, target)?.swarm
       if (joined && joined.networks?.includes('dtr-ol') !== true)
         joined.networks = [...(joined.networks ?? []), 'dtr-ol']
-      const licensed = licenseIn(swarmOf(now, target)?.swarm) !== undefined
-      const nodes = Object.values(swarmOf(now, target)?.swarm.nodes ?? {}).map(one => one.hostname)
-      const before = Object.keys(twinDtr(now)?.members ?? {})
-      const member = { host: target, ...ports, joinedMs: now.clockMs }
+      const licensed = licenseIn(swarmOf(current, target)?.swarm) !== undefined
+      const nodes = Object.values(swarmOf(current, target)?.swarm.nodes ?? {}).map(entry => entry.hostname)
+      const before = Object.keys(twinDtr(current)?.members ?? {})
+      const member = { host: target, ...ports, joinedMs: current.clockMs }
       if (verb === 'install')
-        now.shared['dtr'] = fresh(image, version, flag, id, member) as unknown as MutableJson
+        current.shared['dtr'] = fresh(image, version, flag, id, member) as unknown as MutableJson
       else {
-        const joined = twinDtr(now)
+        const joined = twinDtr(current)
         if (joined) joined.members[id] = member
-        // (Re)configuring Database: every table gets a copy on each.
-        for (const one of Object.values(joined?.members ?? {})) Reflect.deleteProperty(one, 'bare')
+        // A join replicates every table to every member.
+        for (const entry of Object.values(joined?.members ?? {})) Reflect.deleteProperty(entry, 'bare')
       }
-      Reflect.deleteProperty(there.containers, 'dtr-phase2')
-      const told =
+      Reflect.deleteProperty(targetEngine.containers, 'dtr-phase2')
+      const messages =
         verb === 'install'
           ? installMessages(id, node, nodes, licensed)
           : joinMessages(id, node, nodes, before)
-      return exit(0, '', print(told))
+      return exit(0, '', print(messages))
     },
   }
 }
 
-/** As an install, and then all that the archive says of repositories and tags. */
+/** Simulates `restore`: an install, followed by loading repositories and tags from the archive. */
 function restore(
   tar: ReturnType<typeof pretendUntar>,
   image: string,
@@ -218,14 +221,14 @@ function restore(
   return {
     tookMs: installing.tookMs,
     goesOn: true,
-    finish(now) {
-      const end = installing.finish(now)
-      const dtr = twinDtr(now)
+    finish(current) {
+      const end = installing.finish(current)
+      const dtr = twinDtr(current)
       if (end.code === 0 && dtr) {
-        // Whether the archive's web certificate comes back no source says. Here it does not.
+        // The simulation does not restore the web certificate; the real behaviour is undocumented.
         const { repositories = [], tags = {}, ca } = saved
         Object.assign(dtr, { repositories, tags, ...(ca !== undefined && { ca }) })
-        // Object stores have no flag at a restore: the archive holds their settings.
+        // Object store settings come from the archive, because `restore` has no flag for them.
         if (saved.storage !== undefined && (storage.length === 0 || flag('--dtr-use-default-storage') !== ''))
           dtr.storage = saved.storage
       }
@@ -265,23 +268,23 @@ function fresh(
   }
 }
 
-/** Longer than anybody waits. */
+/** Duration of a simulated hang, longer than any timeout. */
 const HANGS_MS = 24 * 3_600_000
 
 /**
- * A test may say what becomes of the next run on a host, in `estate.shared.dtrTrouble[HOST]`: true, its second phase dies before the database hears of
- * it; 'half', with five of nine containers; 'bare', before the database was reconfigured; 'hangs', it never ends. Said once, it counts once.
+ * Consumes the fault that a test injected in `estate.shared.dtrTrouble[HOST]` for the next install or join:
+ * true (fails before joining), 'half' (five of nine containers), 'bare' (no table copies) or 'hangs'.
  */
 function takeTrouble(
   estate: Estate,
   host: string,
-  isMeant: (one: MutableJson) => boolean = () => true,
+  matches: (entry: MutableJson) => boolean = () => true,
 ): MutableJson | undefined {
-  const trouble = (estate.shared['dtrTrouble'] ?? {}) as { [host: string]: MutableJson }
-  const found = trouble[host]
-  if (found === undefined || !isMeant(found)) return undefined
-  Reflect.deleteProperty(trouble, host)
-  return found
+  const faultsByHost = (estate.shared['dtrTrouble'] ?? {}) as { [host: string]: MutableJson }
+  const fault = faultsByHost[host]
+  if (fault === undefined || !matches(fault)) return undefined
+  Reflect.deleteProperty(faultsByHost, host)
+  return fault
 }
 
 function randomId(node: string): string {

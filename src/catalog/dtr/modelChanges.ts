@@ -19,7 +19,7 @@ import {
 } from './modelReplica.ts'
 import { isRunning, twinDtr } from './state.ts'
 
-/** `remove` tells the database and clears the node; `destroy` clears the node and leaves a ghost. */
+/** Simulates `remove` and `destroy`. Both clean the node, but only `remove` updates the database. */
 export function takeAway(
   verb: 'remove' | 'destroy',
   image: string,
@@ -35,17 +35,17 @@ export function takeAway(
     const unfit = unfitEntry(estate, dtr, entry, image)
     if (unfit !== undefined) return refuse(unfit)
     if (entry === id) return refuse('The existing replica and the replica to remove are the same')
-    const bad = Object.entries(dtr.members).filter(
-      ([one, { host }]) => one !== id && !isRunning(estate, one, host),
+    const unhealthy = Object.entries(dtr.members).filter(
+      ([memberId, { host }]) => memberId !== id && !isRunning(estate, memberId, host),
     )
-    if (isRunning(estate, id, known.host) && bad.length > 0)
-      return refuse(unhealthyText(bad.map(([one]) => one)))
+    if (isRunning(estate, id, known.host) && unhealthy.length > 0)
+      return refuse(unhealthyText(unhealthy.map(([memberId]) => memberId)))
   }
   return {
     tookMs: takesMs[verb],
-    finish: now => {
-      for (const name of Object.keys(now.hosts)) {
-        const engine = now.hosts[name]?.up ? engineState(now, name) : undefined
+    finish: current => {
+      for (const name of Object.keys(current.hosts)) {
+        const engine = current.hosts[name]?.up ? engineState(current, name) : undefined
         for (const part of [
           ...Object.keys(engine?.containers ?? {}),
           ...Object.keys(engine?.volumes ?? {}),
@@ -55,7 +55,7 @@ export function takeAway(
           Reflect.deleteProperty(engine.volumes, part)
         }
       }
-      const after = twinDtr(now)
+      const after = twinDtr(current)
       if (verb === 'remove' && after) Reflect.deleteProperty(after.members, id)
       return exit(
         0,
@@ -70,45 +70,45 @@ export function takeAway(
   }
 }
 
-/** A small registry's. */
+/** Time that a small registry needs to relink its blobs. */
 const LINKS_MS = 900_000
 
-/** One replica after the other; what was done before a run broke off stays done, and the next run does the rest. */
+/** Simulates `upgrade`, which moves all replicas to the image's version. */
 export function upgrade(image: string, flag: (name: string) => string, estate: Estate): Exit | Pending {
   const dtr = twinDtr(estate)
   const entry = dtr?.members[flag('--existing-replica-id')]
   if (!dtr || !entry) return refuse(`Replica ${flag('--existing-replica-id')} was not found`)
-  const bad = Object.entries(dtr.members).filter(([id, { host }]) => !isRunning(estate, id, host))
-  if (bad.length > 0) return refuse(unhealthyText(bad.map(([id]) => id)))
+  const unhealthy = Object.entries(dtr.members).filter(([id, { host }]) => !isRunning(estate, id, host))
+  if (unhealthy.length > 0) return refuse(unhealthyText(unhealthy.map(([id]) => id)))
   const ucp = twinUcp(estate)
   if (ucp && settingOf(ucp.toml, 'trust_configuration', 'require_content_trust') === 'true')
     return refuse('image or trust data does not exist for the upgrade images: content trust is enforced')
-  const to = image.slice(image.lastIndexOf(':') + 1)
+  const targetVersion = image.slice(image.lastIndexOf(':') + 1)
   for (const [id, { host }] of Object.entries(dtr.members)) {
-    const way = upgradePath(versionOf(estate, id, host), to)
-    if (way.kind !== 'hops' || way.versions.length > 1)
-      return refuse(`Upgrading from ${versionOf(estate, id, host)} to ${to} is not supported`)
+    const path = upgradePath(versionOf(estate, id, host), targetVersion)
+    if (path.kind !== 'hops' || path.versions.length > 1)
+      return refuse(`Upgrading from ${versionOf(estate, id, host)} to ${targetVersion} is not supported`)
   }
   return {
     tookMs: takesMs.upgrade,
-    finish: now => {
-      const after = twinDtr(now)
+    finish: current => {
+      const after = twinDtr(current)
       if (!after) return refuse('the registry has gone')
       const members = Object.entries(after.members)
       if (
-        to.startsWith('2.6.') &&
-        members.some(([id, { host }]) => versionOf(now, id, host).startsWith('2.5.'))
+        targetVersion.startsWith('2.6.') &&
+        members.some(([id, { host }]) => versionOf(current, id, host).startsWith('2.5.'))
       )
-        after.linkedMs = now.clockMs + LINKS_MS
-      for (const [id, { host }] of members) start(now, host, id, image, to)
-      after.version = to
+        after.linkedMs = current.clockMs + LINKS_MS
+      for (const [id, { host }] of members) start(current, host, id, image, targetVersion)
+      after.version = targetVersion
       after.image = image
-      return exit(0, '', print([['info', `Beginning Docker Trusted Registry upgrade to ${to}`]]))
+      return exit(0, '', print([['info', `Beginning Docker Trusted Registry upgrade to ${targetVersion}`]]))
     },
   }
 }
 
-/** Changes what its flags name and restarts; a storage flag without --storage-migrated erases every tag. */
+/** Simulates `reconfigure`. A storage flag without --storage-migrated erases every tag. */
 export function reconfigure(
   image: string,
   flags: ReadonlyMap<string, string>,
@@ -125,17 +125,17 @@ export function reconfigure(
     return refuse('dtr-key: cannot prompt for a value, the input device is not a TTY')
   return {
     tookMs: takesMs.reconfigure,
-    finish: now => {
-      const after = twinDtr(now)
-      const own = after?.members[id]
-      if (!after || !own) return refuse(`Replica ${id} was not found`)
+    finish: current => {
+      const after = twinDtr(current)
+      const member = after?.members[id]
+      if (!after || !member) return refuse(`Replica ${id} was not found`)
       Object.assign(after, askingOf(flag))
       if (flags.has('--dtr-external-url'))
         after.externalHost = flag('--dtr-external-url').replace(/^https:\/\//, '')
       if (flag('--dtr-cert') !== '')
         Object.assign(after, { webCertificate: flag('--dtr-cert'), webAuthority: flag('--dtr-ca') })
-      if (flags.has('--replica-https-port')) own.httpsPort = Number(flag('--replica-https-port'))
-      if (flags.has('--replica-http-port')) own.httpPort = Number(flag('--replica-http-port'))
+      if (flags.has('--replica-https-port')) member.httpsPort = Number(flag('--replica-https-port'))
+      if (flags.has('--replica-http-port')) member.httpPort = Number(flag('--replica-http-port'))
       const nfs = flag('--nfs-storage-url')
       const volume = flag('--dtr-storage-volume')
       if (flags.has('--nfs-storage-url') || volume !== '') {
@@ -146,16 +146,17 @@ export function reconfigure(
               ? { kind: 'path', path: volume }
               : { kind: 'local' }
         if (!flags.has('--storage-migrated')) after.tags = {}
-        for (const [one, { host }] of Object.entries(after.members)) {
-          const { volumes } = engineState(now, host)
-          // Mount options count for the replica that is named.
-          const options = one === id ? flag('--nfs-options') : mountOptions(now, after, one)
-          Reflect.deleteProperty(volumes, `dtr-registry-nfs-${one}`)
-          if (nfs !== '') volumes[`dtr-registry-nfs-${one}`] = nfsVolume(nfs, options)
+        for (const [memberId, { host }] of Object.entries(after.members)) {
+          const { volumes } = engineState(current, host)
+          // New mount options apply only to the replica given by --existing-replica-id.
+          const options = memberId === id ? flag('--nfs-options') : mountOptions(current, after, memberId)
+          Reflect.deleteProperty(volumes, `dtr-registry-nfs-${memberId}`)
+          if (nfs !== '') volumes[`dtr-registry-nfs-${memberId}`] = nfsVolume(nfs, options)
         }
       }
-      for (const [one, { host }] of Object.entries(after.members))
-        if (isRunning(now, one, host)) start(now, host, one, image, versionOf(now, one, host))
+      for (const [memberId, { host }] of Object.entries(after.members))
+        if (isRunning(current, memberId, host))
+          start(current, host, memberId, image, versionOf(current, memberId, host))
       return exit(0, '', print([['info', 'Starting phase1 reconfigure']]))
     },
   }

@@ -1,6 +1,6 @@
 import { atLeast } from '../../plan/version.ts'
 
-/** Flags that take no value; all others take the next word, even one that begins with dashes (a PEM text does). */
+/** Flags without a value. Other flags consume the next argument, even if it begins with dashes as PEM text does. */
 const SWITCHES = [
   '--debug',
   '--help-extended',
@@ -20,16 +20,16 @@ const SWITCHES = [
   '--dtr-use-default-storage',
 ]
 
-/** The flags of a bootstrapper's command line, `--name value` and `--name=value`; switches have the value 'true'. */
-export function flagsOf(words: readonly string[]): ReadonlyMap<string, string> {
+/** Parses `--name value` and `--name=value` arguments. Flags without a value get 'true'. */
+export function flagsOf(args: readonly string[]): ReadonlyMap<string, string> {
   const flags = new Map<string, string>()
-  for (let i = 0; i < words.length; i++) {
-    const word = words[i] ?? ''
-    if (!word.startsWith('--')) continue
-    const [name = '', ...rest] = word.split('=')
+  for (let i = 0; i < args.length; i++) {
+    const arg = args[i] ?? ''
+    if (!arg.startsWith('--')) continue
+    const [name = '', ...rest] = arg.split('=')
     if (rest.length > 0) flags.set(name, rest.join('='))
     else if (SWITCHES.includes(name)) flags.set(name, 'true')
-    else flags.set(name, words[++i] ?? '')
+    else flags.set(name, args[++i] ?? '')
   }
   return flags
 }
@@ -39,7 +39,7 @@ const settings =
   'replica-http-port replica-https-port replica-rethinkdb-cache-mb dtr-external-url dtr-ca dtr-cert dtr-key enable-pprof http-proxy https-proxy no-proxy log-host log-protocol log-level dtr-storage-volume nfs-storage-url'
 const more = 'client-cert-auth-ca enable-client-cert-auth nfs-options async-nfs'
 
-/** What each command takes, by the manuals of 2.6 and 2.7. */
+/** Flags that each command accepts, according to the manuals of DTR 2.6 and 2.7. */
 const taken: { readonly [verb: string]: string } = {
   install: `ucp-node replica-id overlay-subnet ${settings} ${more}`,
   join: 'ucp-node existing-replica-id replica-id replica-http-port replica-https-port replica-rethinkdb-cache-mb skip-network-test unsafe-join',
@@ -51,27 +51,26 @@ const taken: { readonly [verb: string]: string } = {
   upgrade: 'existing-replica-id',
   'emergency-repair': 'existing-replica-id overlay-subnet prune yes',
 }
-/** What later versions take besides. */
+/** Additional flags that DTR 2.8 and later accept. */
 const taken28: { readonly [verb: string]: string } = {
   remove: 'force',
   restore: 'async-nfs client-cert-auth-ca',
   upgrade: 'max-wait',
 }
 
-/** The first flag that a command of this version does not know. */
 export function unknownFlag(
   verb: string,
   version: string,
   flags: ReadonlyMap<string, string>,
 ): string | undefined {
-  const later = [
+  const versionFlags = [
     ...(atLeast(version, '2.8.0') ? [`nocolor ${taken28[verb] ?? ''}`] : []),
     ...(atLeast(version, '2.9.0') && verb === 'install' ? ['custom-ca-cert-bundle'] : []),
     ...(version.startsWith('2.6.') && verb === 'upgrade' ? ['no-image-check'] : []),
   ].join(' ')
-  const known = new Set(`${everywhere} ${taken[verb] ?? ''} ${later}`.split(' '))
+  const known = new Set(`${everywhere} ${taken[verb] ?? ''} ${versionFlags}`.split(' '))
   if (!atLeast(version, '2.6.4')) known.delete('storage-migrated')
-  // New in 2.6.0.
+  // These flags were added in DTR 2.6.0.
   if (!atLeast(version, '2.6.0'))
     for (const name of ['dtr-use-default-storage', 'nfs-options', 'async-nfs']) known.delete(name)
   return [...flags.keys()].map(name => name.slice(2)).find(name => !known.has(name))

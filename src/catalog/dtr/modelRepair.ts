@@ -5,39 +5,39 @@ import { exit } from '../os/model.ts'
 import { print, refuse, start, takesMs, versionOf } from './modelReplica.ts'
 import { hostSeconds, isRunning, twinDtr } from './state.ts'
 
-/** `emergency-repair`: one replica stays with what its volumes hold, all others are dropped; their volumes stay without `--prune`. */
+/** Simulates `emergency-repair`: keeps one replica and drops the others. Their volumes stay unless `--prune` is set. */
 export function repair(image: string, flags: ReadonlyMap<string, string>, estate: Estate): Exit | Pending {
   const id = flags.get('--existing-replica-id') ?? ''
   const dtr = twinDtr(estate)
-  const own = dtr?.members[id]
+  const member = dtr?.members[id]
   if (!flags.has('--yes')) return refuse('cannot prompt for a confirmation, the input device is not a TTY')
-  if (!dtr || !own || !engineIsUp(estate, own.host)) return refuse(`Replica ${id} was not found`)
-  if (peekEngine(estate, own.host).volumes[`dtr-rethink-${id}`] === undefined)
-    return refuse(`Volumes of replica ${id} were not found on ${own.host}`)
-  const version = versionOf(estate, id, own.host)
+  if (!dtr || !member || !engineIsUp(estate, member.host)) return refuse(`Replica ${id} was not found`)
+  if (peekEngine(estate, member.host).volumes[`dtr-rethink-${id}`] === undefined)
+    return refuse(`Volumes of replica ${id} were not found on ${member.host}`)
+  const version = versionOf(estate, id, member.host)
   const wanted = image.slice(image.lastIndexOf(':') + 1)
   if (version !== '' && version !== wanted)
     return refuse(`The bootstrapper is ${wanted}, the replica ${id} is ${version}`)
   return {
     tookMs: takesMs['emergency-repair'],
-    finish: now => {
-      const after = twinDtr(now)
+    finish: current => {
+      const after = twinDtr(current)
       const kept = after?.members[id]
       if (!after || !kept) return refuse(`Replica ${id} was not found`)
-      const unwrittenFromMs = writtenMs(now, id)
-      for (const host of Object.keys(now.hosts).filter(one => engineIsUp(now, one))) {
-        const { containers, volumes } = engineState(now, host)
+      const unwrittenFromMs = writtenMs(current, id)
+      for (const host of Object.keys(current.hosts).filter(other => engineIsUp(current, other))) {
+        const { containers, volumes } = engineState(current, host)
         const others = (name: string): boolean =>
           /^dtr-[a-z-]+-[0-9a-f]{12}$/.test(name) && !name.endsWith(`-${id}`)
         for (const name of Object.keys(containers)) if (others(name)) Reflect.deleteProperty(containers, name)
         for (const name of Object.keys(volumes))
           if (flags.has('--prune') && others(name)) Reflect.deleteProperty(volumes, name)
       }
-      start(now, kept.host, id, image, wanted)
+      start(current, kept.host, id, image, wanted)
       Reflect.deleteProperty(kept, 'downFromMs')
       Reflect.deleteProperty(kept, 'unwrittenFromMs')
       after.members = { [id]: kept }
-      // What was written after its last write was written elsewhere, and is gone with those.
+      // Tags pushed after the survivor's last write are lost with the dropped replicas.
       for (const [tag, { pushedMs }] of Object.entries(after.tags))
         if (pushedMs !== undefined && pushedMs > unwrittenFromMs) Reflect.deleteProperty(after.tags, tag)
       return exit(0, '', print([['info', 'Beginning Docker Trusted Registry emergency repair']]))
@@ -45,29 +45,29 @@ export function repair(image: string, flags: ReadonlyMap<string, string>, estate
   }
 }
 
-/** Virtual time of the last write that reached a member: until it stopped, or until the majority was lost, whichever came first. */
+/** Returns the simulated time of a member's last write: when it stopped or quorum was lost, whichever came first. */
 export function writtenMs(estate: Estate, id: string): number {
   const dtr = twinDtr(estate)
-  const own = dtr?.members[id]
-  if (!dtr || !own) return 0
-  if (own.unwrittenFromMs !== undefined) return own.unwrittenFromMs
+  const member = dtr?.members[id]
+  if (!dtr || !member) return 0
+  if (member.unwrittenFromMs !== undefined) return member.unwrittenFromMs
   const stops = Object.entries(dtr.members)
-    .flatMap(([one, { host, downFromMs }]) => (isRunning(estate, one, host) ? [] : [downFromMs ?? 0]))
+    .flatMap(([other, { host, downFromMs }]) => (isRunning(estate, other, host) ? [] : [downFromMs ?? 0]))
     .sort((a, b) => a - b)
   const count = Object.keys(dtr.members).length
-  // The stop that took the majority away: from then on nobody writes.
+  // Writes ended when the member that broke the quorum stopped.
   const lostMs = stops[Math.ceil(count / 2) - 1] ?? estate.clockMs
-  return Math.min(own.downFromMs ?? lostMs, lostMs)
+  return Math.min(member.downFromMs ?? lostMs, lostMs)
 }
 
-/** What `dataScript` prints. */
+/** Simulates `lastWriteScript`, which prints the time of a replica's last database write. */
 export function dataLines(estate: Estate, host: string, id: string): Exit {
   if (peekEngine(estate, host).volumes[`dtr-rethink-${id}`] === undefined) return exit(0, 'none=1\nend=1\n')
-  const ago = Math.round((estate.clockMs - writtenMs(estate, id)) / 1000)
-  return exit(0, `written=${hostSeconds(estate, host) - ago}\nend=1\n`)
+  const secondsAgo = Math.round((estate.clockMs - writtenMs(estate, id)) / 1000)
+  return exit(0, `written=${hostSeconds(estate, host) - secondsAgo}\nend=1\n`)
 }
 
-/** What `wipeScript` does. */
+/** Simulates `wipeScript`, which deletes a replica's containers and volumes. */
 export function wipe(estate: Estate, host: string, id: string): Exit {
   const { containers, volumes } = engineState(estate, host)
   for (const kind of [containers, volumes])

@@ -7,7 +7,7 @@ import { logLine } from '../ucp/logText.ts'
 import { COMPONENTS, type Message } from './messages.ts'
 import { hasMajority, isRunning, type TwinDtr } from './state.ts'
 
-/** Seen: 114 to 160 s and 100 to 183 s, about 20 s for destroy. */
+/** Simulated command durations. Observed: 114 to 160 s and 100 to 183 s for install and join, 20 s for destroy. */
 export const takesMs = {
   install: 130_000,
   restore: 150_000,
@@ -19,17 +19,17 @@ export const takesMs = {
   'emergency-repair': 60_000,
 } as const
 
-/** Containers are made one after another; the twin lets them all run from now. */
+/** Creates a replica's containers in the simulation, all running immediately. */
 export function start(
   estate: Estate,
   host: string,
   id: string,
   image: string,
   version: string,
-  most = 9,
+  containerCount = 9,
 ): void {
   const repository = image.slice(0, image.lastIndexOf(':')).replace(/dtr$/, 'dtr-')
-  for (const name of COMPONENTS.slice(0, most)) {
+  for (const name of COMPONENTS.slice(0, containerCount)) {
     engineState(estate, host).containers[`dtr-${name}-${id}`] = {
       image: `${repository}${name.replace('rethinkdb', 'rethink').replace('scanningstore', 'postgres')}:${version}`,
       startsMs: estate.clockMs,
@@ -40,7 +40,7 @@ export function start(
   }
 }
 
-/** Why a replica cannot be the way in: none of the members, not at work, without a majority, or of another version than the image. */
+/** Returns the installer's error if this replica cannot serve as --existing-replica-id, else undefined. */
 export function unfitEntry(estate: Estate, dtr: TwinDtr, id: string, image: string): string | undefined {
   const entry = dtr.members[id]
   if (!entry || !isRunning(estate, id, entry.host)) return `Replica ${id} was not found`
@@ -51,31 +51,30 @@ export function unfitEntry(estate: Estate, dtr: TwinDtr, id: string, image: stri
   return version === wanted ? undefined : `The bootstrapper is ${wanted}, the replica ${id} is ${version}`
 }
 
-/** As the containers' label says; '' when there are none. */
+/** Returns the version label of the replica's database container; '' if the container is missing. */
 export function versionOf(estate: Estate, id: string, host: string): string {
   return containerOn(estate, host, `dtr-rethinkdb-${id}`)?.labels['com.docker.dtr.version'] ?? ''
 }
 
-/** The volume that a replica mounts its export by; without options the product has its own. */
+/** Builds a replica's NFS volume. Empty `options` select DTR's defaults. */
 export function nfsVolume(url: string, options: string): EngineState['volumes'][string] {
   const { server = '', export: device = '' } = nfsParts(url) ?? {}
   const o = `addr=${server},${options === '' ? 'rw,sync,actimeo=0' : options}`
   return { driver: 'local', options: { type: 'nfs', device: `:${device}`, o }, files: {} }
 }
 
-/** What a member mounts its export with, the server's address left out; a replica that joins takes it over from its donor. */
+/** Returns a replica's NFS mount options without `addr=`. A joining replica inherits these options. */
 export function mountOptions(estate: Estate, dtr: TwinDtr | undefined, id: string): string {
   const host = dtr?.members[id]?.host
-  const found = host === undefined ? undefined : peekEngine(estate, host).volumes[`dtr-registry-nfs-${id}`]
-  return (found?.options['o'] ?? '').replace(/^addr=[^,]*,?/, '')
+  const volume = host === undefined ? undefined : peekEngine(estate, host).volumes[`dtr-registry-nfs-${id}`]
+  return (volume?.options['o'] ?? '').replace(/^addr=[^,]*,?/, '')
 }
 
-/** An end as the vendor's tool ends: fatal lines, exit 1. */
+/** Simulates an installer failure: fatal log lines and exit code 1. */
 export function refuse(...messages: readonly string[]): Exit {
   return exit(1, '', print(messages.map((text): Message => ['fatal', text])))
 }
 
-/** Messages in the tool's own form. */
 export function print(messages: readonly Message[]): string {
   return messages.map(([level, text]) => `${logLine(level, text)}\n`).join('')
 }

@@ -5,11 +5,11 @@ import { storageHost } from '../storage/state.ts'
 import { nobodyListens, request } from './modelApi.ts'
 import { reachesStorage, replicaOn, storeName, twinDtr } from './state.ts'
 
-/** How the twin answers what is asked and done when a registry moves to another storage. An image is one file there. */
+/** Simulates the scripts of a storage migration. Each image counts as one file. */
 
-/** `copiedScript`: which images lie in the other storage, too. */
+/** Simulates `compareStorageScript`, which counts the images that are missing from the new storage. */
 export function copiesOn(
-  [, id = '', kind = '', at = '', folder = '']: readonly string[],
+  [, id = '', kind = '', serverOrPath = '', folder = '']: readonly string[],
   host: string,
   estate: Estate,
 ): Exit {
@@ -17,7 +17,8 @@ export function copiesOn(
   if (!dtr?.members[id]) return exit(1, '', `Error: No such object: dtr-registry-${id}\n`)
   if (!reachesStorage(estate, dtr, host)) return exit(137, '', 'Killed\n')
   if (kind === 'nfs' && !storageHost(estate, host).nfs) return exit(32, '', 'mount: /mnt: bad option\n')
-  const other = kind === 'nfs' ? { kind, url: `nfs://${at}${folder}` } : { kind, path: at }
+  const other =
+    kind === 'nfs' ? { kind, url: `nfs://${serverOrPath}${folder}` } : { kind, path: serverOrPath }
   const [from, to] = [storeName(estate, dtr, id), storeName(estate, dtr, id, other)]
   const old = Object.entries(dtr.tags).filter(([, { stores }]) => stores.includes(from))
   const missing = old.filter(([, { stores }]) => !stores.includes(to)).map(([tag]) => tag)
@@ -25,9 +26,9 @@ export function copiesOn(
   return exit(0, lines.join('\n'))
 }
 
-/** `imagesScript`: one tag of each repository, by whether its blobs lie where this replica looks. */
+/** Simulates `checkImagesScript`, which checks the blobs of one tag per repository. */
 export function imagesOn(
-  [, port = '', most = '']: readonly string[],
+  [, port = '', limit = '']: readonly string[],
   config: string,
   host: string,
   estate: Estate,
@@ -37,14 +38,14 @@ export function imagesOn(
   if (!answer || !dtr) return nobodyListens(Number(port))
   if (answer.code !== 200) return exit(22, '', `${answer.body}\n`)
   const store = storeName(estate, dtr, replicaOn(estate, host, Number(port)) ?? '')
-  const lines = dtr.repositories.slice(0, Number(most)).flatMap(name => {
+  const lines = dtr.repositories.slice(0, Number(limit)).flatMap(name => {
     const found = Object.entries(dtr.tags).find(([tag]) => tag.startsWith(`${name}:`))
     return found ? [`"${found[0]}":${String(found[1].stores.includes(store))}`] : []
   })
   return exit(0, [...lines, 'end\n'].join('\n'))
 }
 
-/** `keepScript`: another driver, with the tags kept. */
+/** Simulates `switchStorageScript`, which switches the storage driver and keeps the tags. */
 export function keepTags(port: number, stdin: string, host: string, estate: Estate): Exit {
   const [login = '', section = ''] = stdin.split('\n')
   const body = JSON.stringify({ keep_metadata: true, storage: JSON.parse(section) as object })

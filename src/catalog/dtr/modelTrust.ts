@@ -3,31 +3,31 @@ import { osOf } from '../os/bareHost.ts'
 import { authorityOn, controllerOn, twinUcp } from '../ucp/estate.ts'
 import { type TwinDtr, twinDtr } from './state.ts'
 
-/** The authority of the UCP at a URL, as its `GET /ca` has it. An address of none of the managers is a balancer's: as UCP was installed. */
+/** Returns the CA that UCP serves at a URL. An unknown address counts as a load balancer with the original CA. */
 export function authorityAt(estate: Estate, url: string): string {
   const ucp = twinUcp(estate)
   return ucp ? authorityOn(ucp, managerAt(estate, url) ?? '') : ''
 }
 
-/** What a bootstrapper was told of UCP, which the registry keeps. */
+/** Extracts the UCP URL and CA from the installer's flags; DTR stores both for logins. */
 export function askingOf(flag: (name: string) => string): Pick<TwinDtr, 'asks'> {
   const ca = flag('--ucp-ca')
   return ca === '' ? {} : { asks: { url: flag('--ucp-url'), ca } }
 }
 
-/** The registry can ask UCP who a user is: the manager it asks serves a certificate of the authority it trusts. */
+/** True if DTR trusts the certificate of the UCP manager that authenticates its users. */
 export function trustsUcp(estate: Estate): boolean {
-  const asks = twinDtr(estate)?.asks
-  const host = asks && managerAt(estate, asks.url)
-  // A manager that does not answer is a matter of `reachesUcp`.
-  if (!asks || host === undefined || !controllerOn(estate, host)) return true
-  return asks.ca.trim() === authorityAt(estate, asks.url).trim()
+  const endpoint = twinDtr(estate)?.asks
+  const host = endpoint && managerAt(estate, endpoint.url)
+  // An unreachable manager is handled by `reachesUcp`.
+  if (!endpoint || host === undefined || !controllerOn(estate, host)) return true
+  return endpoint.ca.trim() === authorityAt(estate, endpoint.url).trim()
 }
 
-/** False while the one manager that the registry checks logins with does not answer. */
+/** False while the UCP manager that authenticates DTR's users is down. */
 export function reachesUcp(estate: Estate): boolean {
-  const asks = twinDtr(estate)?.asks
-  const host = asks && managerAt(estate, asks.url)
+  const endpoint = twinDtr(estate)?.asks
+  const host = endpoint && managerAt(estate, endpoint.url)
   return host === undefined || controllerOn(estate, host) !== undefined
 }
 

@@ -3,10 +3,7 @@ import type { Check } from '../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
 import { fieldsOf, isMissing, textArg } from '../os/text.ts'
 
-/**
- * Read-only. Words: ID. The mount options of the volume that a replica keeps images in over NFS; 'none' where it has no such volume. Manuals
- * and real output disagree about its name.
- */
+/** Prints the options of a replica's NFS volume. Argument: ID. Manuals and real output differ on the volume's name. */
 export const mountScript = `names=$(docker volume ls --quiet --filter "name=$1") || exit
 name=$(printf '%s\\n' "$names" | grep -E "^dtr-(registry-nfs|nfs-registry)-$1\\$")
 [ -n "$name" ] || { echo none=1; echo end=1; exit 0; }
@@ -22,23 +19,23 @@ export const mount: Fact<{ readonly options: readonly string[] }> = {
   probe: args => ({ argv: ['sh', '-c', mountScript, 'runbook-dtr-mount', textArg(args, 'id')] }),
   parse(exit) {
     if (isMissing(exit, 'docker')) return null
-    const seen = fieldsOf(exit.stdout)
-    if (exit.code !== 0 || seen.get('end') !== '1') return undefined
-    return seen.get('none') === '1' ? null : { options: listed(seen.get('options') ?? '') }
+    const fields = fieldsOf(exit.stdout)
+    if (exit.code !== 0 || fields.get('end') !== '1') return undefined
+    return fields.get('none') === '1' ? null : { options: listed(fields.get('options') ?? '') }
   },
 }
 
-/** The replica mounts the export with the options of the playbook; undefined where that names none. */
+/** Returns a check that the replica uses the playbook's NFS mount options; undefined if the playbook sets none. */
 export function mountsAs(storage: StorageSpec, { host, id }: ReplicaSpec): Check | undefined {
   if (storage.kind !== 'nfs' || storage.options === undefined) return undefined
   return { fact: mount.name, host, args: { id }, is: { options: listed(storage.options) } }
 }
 
-/** The engine puts the server's address before the options that it was given. */
+/** Splits and sorts mount options. Drops `addr=`, which Docker adds itself. */
 function listed(options: string): readonly string[] {
   return options
     .split(',')
-    .map(one => one.trim())
-    .filter(one => one !== '' && !one.startsWith('addr='))
+    .map(option => option.trim())
+    .filter(option => option !== '' && !option.startsWith('addr='))
     .sort()
 }

@@ -8,17 +8,14 @@ import { isWell } from './clusterStatus.ts'
 import { find } from './find.ts'
 import { askCluster, askReplica, askSettings, type Wanted } from './questions.ts'
 
-/**
- * None of the playbook's hosts carries a registry, and the swarm has the network of one, or nobody could tell: it may run on nodes that were not
- * asked, and an empty one would be installed beside it, on the same storage.
- */
+/** Refuses to install a second registry when one may already run on swarm nodes outside the playbook. */
 export function onOtherNodes(
   { topology, ucp }: Wanted,
   { census }: Changes,
   facts: Facts,
 ): readonly Finding[] {
   if (census.database !== 'silent' || census.carried.length > 0) return []
-  // Its replicas may be on the disks of stopped engines, which RB1101 is about.
+  // Replicas on stopped Docker Engines are reported as RB1101 instead.
   if (findReplicas(topology, facts).length > 0) return []
   const others = nodesSeen(ucp, facts).filter(({ hostname }) => topology.hosts[hostname] === undefined)
   if (others.length === 0 || !mayHaveRegistry(ucp, facts)) return []
@@ -27,24 +24,24 @@ export function onOtherNodes(
       'RB0888',
       ['dtr', 'replicas'],
       `a registry may run on ${others.map(({ hostname }) => hostname).join(', ')}, which the playbook does not name: an empty one would be installed`,
-      "put one of its hosts and that host's replica back in place of a new one: the others join through it, and a second apply can replace it; if no registry is left: docker network rm dtr-ol on a manager",
+      'list one existing replica and its host in the playbook in place of a new replica, so that the others can join through it; a second apply can then replace it. If no registry is left, run docker network rm dtr-ol on a manager',
     ),
   ]
 }
 
-/** Replicas run, and listen at none of the ports that the playbook has for them: they move one after another, through one that is asked. */
+/** Reports that no running replica listens on its playbook port. A port change needs one reachable replica. */
 export function onOtherPorts({ dtr }: Wanted, { census }: Changes, facts: Facts): readonly Finding[] {
   if (census.database !== 'silent') return []
-  const running = dtr.replicas.flatMap(one => {
-    const seen = answerTo(askReplica(one), facts)?.[one.id]
-    return seen?.running ? [{ ...one, now: seen.httpsPort ?? one.httpsPort }] : []
+  const running = dtr.replicas.flatMap(replica => {
+    const found = answerTo(askReplica(replica), facts)?.[replica.id]
+    return found?.running ? [{ ...replica, now: found.httpsPort ?? replica.httpsPort }] : []
   })
-  // One that is where it should be and does not answer is another story.
-  if (running.length === 0 || running.some(one => one.now === one.httpsPort)) return []
+  // If any replica already has the planned port, the failure has another cause.
+  if (running.length === 0 || running.some(replica => replica.now === replica.httpsPort)) return []
   const help =
     dtr.replicas.length === 1
-      ? 'write the port that it has; a registry of one replica is moved by hand: `reconfigure --replica-https-port`'
-      : 'write the port that it has for one of them, apply, then the new one for that as well'
+      ? 'set the current port in the playbook; to change the port of a single replica, use the DTR command `reconfigure --replica-https-port`'
+      : 'keep one replica on its current port and apply, then change its port too and apply again'
   return [
     find(
       'RB0817',
@@ -55,22 +52,22 @@ export function onOtherPorts({ dtr }: Wanted, { census }: Changes, facts: Facts)
   ]
 }
 
-/** A planned replica whose id is that of a member on another host: it would be refused as known, or that member taken for a ghost. */
+/** Reports playbook replicas whose id belongs to a member on another host. */
 export function elsewhere(wanted: Wanted, { census }: Changes, facts: Facts): readonly Finding[] {
   const { witness, carried } = census
   if (!witness) return []
   const placed = answerTo(askSettings(wanted, witness), facts)?.replicas
   const members = answerTo(askCluster(wanted, witness), facts)?.members
   return wanted.dtr.replicas.flatMap(({ host, id }, i) => {
-    const seen = carried.filter(one => one.id === id && one.containers > 0)
-    const now = seen.length > 0 ? seen[0]?.host : isWell(members?.[id]) && placed?.[id]?.node
-    if (!now || seen.some(one => one.host === host) || now === host) return []
+    const found = carried.filter(replica => replica.id === id && replica.containers > 0)
+    const now = found.length > 0 ? found[0]?.host : isWell(members?.[id]) && placed?.[id]?.node
+    if (!now || found.some(replica => replica.host === host) || now === host) return []
     return [
       find(
         'RB0874',
         ['dtr', 'replicas', i],
         `replica ${id} is on ${now}, the playbook wants it on ${host}`,
-        `delete its id there and name ${id} under 'absent: {replicas: […]}': a new one joins on ${host}, then the old one goes`,
+        `delete the id from that entry and list ${id} under 'absent: {replicas: […]}': a new replica joins on ${host}, then the old replica is removed`,
         host,
       ),
     ]

@@ -6,45 +6,42 @@ import { allowed, type Operation, type Verdict, wordFor } from './verdict.ts'
 import type { Changes } from './changes.ts'
 import { isObject } from '../os/text.ts'
 
-/** A step that the verdict at its point of the plan does not allow. */
+/** A planned step that the registry's predicted state does not allow. */
 export interface Forbidden {
   readonly step: Step
   readonly operation: Operation
   readonly verdict: Verdict
 }
 
-/**
- * Walks a plan's steps over what was seen, keeps count of members as each step leaves them, and holds every step against the table of
- * operations at that point. Pure.
- */
-export function forbidden(steps: readonly Step[], intent: Changes, facts: Facts): readonly Forbidden[] {
-  const { census, diagnosis } = intent
-  const state = new Map(census.members.map(one => [one.id, one.state]))
-  const count = (): Verdict =>
+/** Simulates the members' health through the plan and returns the steps that are not allowed at their turn. */
+export function forbidden(steps: readonly Step[], changes: Changes, facts: Facts): readonly Forbidden[] {
+  const { census, diagnosis } = changes
+  const state = new Map(census.members.map(member => [member.id, member.state]))
+  const currentVerdict = (): Verdict =>
     wordFor(
       state.size,
-      [...state.values()].filter(one => one === 'healthy').length,
-      [...state.values()].filter(one => one === 'ghost').length,
+      [...state.values()].filter(entry => entry === 'healthy').length,
+      [...state.values()].filter(entry => entry === 'ghost').length,
       census.writes,
     )
-  const found: Forbidden[] = []
+  const forbiddenSteps: Forbidden[] = []
   let expected = facts
   let verdict = diagnosis.verdict
   for (const step of steps) {
-    const idle = step.goal.length > 0 && step.goal.every(check => holds(check, expected))
-    if (step.kind === 'dtr.storage' && !idle) {
-      for (const id of intent.unstored) state.set(id, 'healthy')
-      verdict = state.size === 0 ? verdict : count()
+    const isAlreadyDone = step.goal.length > 0 && step.goal.every(check => holds(check, expected))
+    if (step.kind === 'dtr.storage' && !isAlreadyDone) {
+      for (const id of changes.idsWithoutStorage) state.set(id, 'healthy')
+      verdict = state.size === 0 ? verdict : currentVerdict()
     }
-    const what = operationOf(step, state)
-    if (what === undefined || idle) continue
-    const { operation, id } = what
-    // Nobody is made who is a member and well; a recovery has not even asked for all that apply would want of it.
+    const action = operationOf(step, state)
+    if (action === undefined || isAlreadyDone) continue
+    const { operation, id } = action
+    // Skip installs and joins of healthy members. A recovery gathers too few facts to see that their goals hold.
     if ((operation === 'install' || operation === 'join') && state.get(id ?? '') === 'healthy') continue
-    if (!allowed[verdict].includes(operation)) found.push({ step, operation, verdict })
+    if (!allowed[verdict].includes(operation)) forbiddenSteps.push({ step, operation, verdict })
     expected = project(expected, step.goal)
     if (id !== undefined) {
-      // All others are dropped with it.
+      // An emergency repair drops all other members.
       if (operation === 'emergency-repair') state.clear()
       if (
         operation === 'emergency-repair' ||
@@ -55,11 +52,11 @@ export function forbidden(steps: readonly Step[], intent: Changes, facts: Facts)
         state.set(id, 'healthy')
       if (operation === 'remove-failed' || operation === 'remove-healthy') state.delete(id)
     }
-    // What nobody named before answers once it has been started: from then on only the run itself can tell.
-    verdict = state.size === 0 && operation === 'start' ? 'healthy' : count()
+    // If the members are unknown, assume that a start makes the registry healthy. The run verifies this.
+    verdict = state.size === 0 && operation === 'start' ? 'healthy' : currentVerdict()
     if (verdict === 'none') verdict = diagnosis.verdict
   }
-  return found
+  return forbiddenSteps
 }
 
 function operationOf(
@@ -92,7 +89,6 @@ function operationOf(
   return undefined
 }
 
-/** The replica a step brings up: the id in what its host shall carry. */
 function replicaOf({ goal }: Step): string | undefined {
   const carried = goal.find(check => check.fact === 'dtr.replica')?.is
   return isObject(carried) ? Object.keys(carried)[0] : undefined

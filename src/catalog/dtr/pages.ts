@@ -1,6 +1,6 @@
 import type { RulePage } from '../../plan/finding.ts'
 
-/** Pages of what the hosts say of the registry. */
+/** Help pages that `runbook explain` shows for findings about DTR's state. */
 export const pages: readonly RulePage[] = [
   {
     code: 'RB0806',
@@ -37,8 +37,8 @@ export const pages: readonly RulePage[] = [
     code: 'RB0853',
     title: 'A port of the replica is taken',
     severity: 'error',
-    why: 'The bootstrapper checks both ports and would refuse; this says so before anything is done.',
-    fix: 'Stop what listens there, or set httpPort and httpsPort of that replica.',
+    why: 'The DTR installer needs both the HTTP and the HTTPS port and would fail later, so the plan is refused now.',
+    fix: 'Stop the program that listens on the port, or set httpPort and httpsPort of that replica.',
   },
   {
     code: 'RB0854',
@@ -56,7 +56,7 @@ export const pages: readonly RulePage[] = [
   },
   {
     code: 'RB0856',
-    title: 'A ghost replica',
+    title: 'The database lists a replica that no longer exists (ghost)',
     severity: 'warning',
     why: 'The database counts it as a member, but nothing of it runs: somebody used destroy instead of remove, or its node was rebuilt. While it is there, every join is refused.',
     fix: 'Run apply: it removes the ghost through a healthy replica, then joins the replica again.',
@@ -64,9 +64,9 @@ export const pages: readonly RulePage[] = [
   },
   {
     code: 'RB0857',
-    title: 'A stray replica',
+    title: 'A replica runs but is not a database member (stray)',
     severity: 'error',
-    why: 'It runs, but the database does not know its id. A failed join leaves this behind.',
+    why: 'The replica runs, but the DTR database does not list its id. A failed join leaves this behind.',
     fix: 'Resume the interrupted run, or apply: what a run of runbook left is cleared and the replica joins again. Anything else is refused: destroy that id on its host first.',
   },
   {
@@ -74,7 +74,7 @@ export const pages: readonly RulePage[] = [
     title: 'The registry uses other storage than the playbook',
     severity: 'error',
     why: 'From 2.6 on, changing the storage without keep_metadata or --storage-migrated starts an empty metadata store: all tags disappear.',
-    fix: 'To stay, write the storage that is used. To move: make the registry read-only, copy everything it has mounted at /storage, run `runbook backup create FILE`, then accept this finding, giving where and when you copied as the reason. apply switches and keeps the tags. If both storages are folders, it first checks that every file is there, and afterwards that images that were complete still are. In an object store, missing files only show after the switch.',
+    fix: 'To stay, set the storage that the registry currently uses in the playbook. To move: make the registry read-only, copy everything it has mounted at /storage, run `runbook backup create FILE`, then accept this finding, giving where and when you copied as the reason. apply switches and keeps the tags. If both storages are folders, it first checks that every file is there, and afterwards that images that were complete still are. In an object store, missing files only show after the switch.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md',
@@ -126,7 +126,7 @@ export const pages: readonly RulePage[] = [
     code: 'RB0878',
     severity: 'warning',
     title: 'A healthy replica is listed both as wanted and as absent',
-    why: 'A healthy one stays. An unhealthy one is removed and joins again under the same id; after that it is healthy, and this finding appears.',
+    why: 'A healthy replica is kept. An unhealthy replica is removed and joins again under the same id; after that it is healthy, and this finding appears.',
     fix: 'To remove it, delete it under `dtr.replicas`. To keep it, delete its id under `absent.replicas`.',
   },
   {
@@ -155,7 +155,7 @@ export const pages: readonly RulePage[] = [
     acceptable: true,
     title: "The registry's storage settings differ from the playbook",
     why: 'The place and folder are the same, but transport, signature, cloud, access key or mount options differ. They can only be set together with the storage, and a change that does not keep the metadata erases every tag, so apply leaves them alone. Of keys and passwords, only the S3 access key is compared, on the host itself.',
-    fix: 'Write what the registry has. Or change it there and keep its metadata: settings page, Storage; or PUT /api/v0/admin/settings/registry with keep_metadata.',
+    fix: 'Copy the current settings of the registry into the playbook. Or change them in DTR and keep its metadata: settings page, Storage; or PUT /api/v0/admin/settings/registry with keep_metadata.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/release-notes.md',
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/storage-backend-migration.md',
@@ -186,7 +186,7 @@ export const pages: readonly RulePage[] = [
     title: 'The playbook has an older version than the one that runs',
     severity: 'error',
     why: 'Downgrades are impossible: the database has been migrated.',
-    fix: 'Write the version that runs. An older one can only be restored from a backup.',
+    fix: 'Set the running version in the playbook. An older version can only be restored from a backup.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/upgrade.md'],
   },
   {
@@ -194,7 +194,7 @@ export const pages: readonly RulePage[] = [
     title: 'The upgrade would skip a minor version of the registry',
     severity: 'error',
     why: 'Minor versions must not be skipped, and runbook knows no version in between that surely exists.',
-    fix: 'Write a version of the line in between first, apply, then write the one you want.',
+    fix: 'Set a release of the intermediate minor version and apply, then set the target version and apply again.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/upgrade.md'],
   },
   {
@@ -210,7 +210,7 @@ export const pages: readonly RulePage[] = [
     code: 'RB0883',
     title: 'Parts of a replica that the registry does not know',
     severity: 'warning',
-    why: 'A failed join left them, or somebody removed the member while its host was off. They occupy ports and names.',
+    why: 'A failed join left these containers or volumes, or somebody removed the member while its host was off. They occupy ports and names.',
     fix: '`absent: {replicas: [ID]}` or `--prune`: apply asks the registry once more, then destroys them.',
   },
   {
@@ -228,7 +228,7 @@ export const pages: readonly RulePage[] = [
     title: "Not allowed in the registry's present state",
     severity: 'error',
     why: 'Joining while a member is unhealthy can split the registry. Removing a healthy member while another is unhealthy can cost the majority.',
-    fix: 'Do what the message names first.',
+    fix: 'Follow the advice printed with the finding, then run the command again.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/repair-a-single-replica.md',
     ],
@@ -246,7 +246,7 @@ export const pages: readonly RulePage[] = [
     title: 'Switching the storage would erase all tags',
     severity: 'error',
     why: '2.6.0 to 2.6.3 erase every tag when storage is switched, and so does 2.5 with online garbage collection. --storage-migrated exists from 2.6.4 on, keep_metadata for object stores from 2.6.6 on. Moving back to a local disk always loses the tags.',
-    fix: 'Upgrade first, then switch.',
+    fix: 'Upgrade DTR first, then switch the storage.',
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md',
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/storage-backend-migration.md',
@@ -279,14 +279,14 @@ export const pages: readonly RulePage[] = [
     title: 'This DTR version cannot shrink to one replica',
     severity: 'error',
     why: 'Shrinking from two replicas to one without force only works from 2.6.1 on.',
-    fix: 'Upgrade first, or keep three.',
+    fix: 'Upgrade DTR to 2.6.1 or later first, or keep three replicas.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/release-notes.md'],
   },
   {
     code: 'RB0892',
-    title: 'Another bootstrapper is running',
+    title: 'Another DTR installer is running',
     severity: 'error',
-    why: 'Its helper container is running. Two at the same time collide over its name and the database lock.',
+    why: 'The container dtr-phase2 of the DTR installer is running. A second installer would conflict over the container name and the database lock.',
     fix: 'Wait until it has ended: a run takes some minutes. The message says since when it runs. If `docker logs dtr-phase2` on that host says nothing new, it hangs: `docker rm --force dtr-phase2` there ends it, and the next apply clears what it left.',
     sources: ["Output of DTR's bootstrapper, captured by its users"],
   },
@@ -295,7 +295,7 @@ export const pages: readonly RulePage[] = [
     title: 'Members unknown, and hosts have replicas that the playbook does not name',
     severity: 'error',
     why: 'Those replicas may be members, and one of them may be needed for the majority.',
-    fix: 'Name them in the playbook, apply to bring the registry back, then remove them.',
+    fix: 'Add these replicas to the playbook, apply to bring the registry back, then remove them.',
   },
   {
     code: 'RB0894',
@@ -311,14 +311,14 @@ export const pages: readonly RulePage[] = [
     code: 'RB0817',
     title: 'The registry listens on none of the ports in the playbook',
     severity: 'error',
-    why: 'A replica is moved through another one that can be asked. Where all are to move at once nobody answers at the new ports, and a registry that is well looks lost.',
+    why: 'Changing the port of a replica requires another reachable replica. If all ports change at once, no replica answers on the new ports, and a healthy registry looks lost.',
     fix: 'Leave one replica at its port, apply, then move that one too.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
   },
   {
     code: 'RB0807',
     severity: 'error',
-    title: 'Images would go with the disk of a replica',
+    title: 'Removing a replica would delete the images on its local disk',
     acceptable: true,
     why: 'Without shared storage each replica keeps the images that were pushed through it on its own disk, and nobody copies them to the others. Removing a replica deletes that disk’s images; their tags stay and cannot be pulled.',
     fix: 'Move the registry to shared storage first, with the images of every replica copied there. Or accept the finding, giving the place of the copies as the reason.',

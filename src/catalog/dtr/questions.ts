@@ -18,20 +18,20 @@ import {
   webCertificate,
 } from './facts.ts'
 
-/** A topology that wants a registry: rules have refused a registry without UCP (RB0310). */
+/** A topology that is known to include both UCP and DTR. */
 export interface Wanted {
   readonly topology: Topology
   readonly ucp: UcpSpec
   readonly dtr: DtrSpec
 }
 
-/** The topology as one that wants a registry on a UCP, or undefined. */
+/** Returns the topology with its UCP and DTR settings; undefined if it has no UCP or no replicas. */
 export function wantedOf(topology: Topology): Wanted | undefined {
   const { ucp, dtr } = topology
   return ucp && dtr && dtr.replicas.length > 0 ? { topology, ucp, dtr } : undefined
 }
 
-/** One member as `through` tells it. */
+/** Returns the query for member `id`, sent to the replica `through`. */
 export function askMember(wanted: Wanted, through: ReplicaSpec, id: string) {
   return ask(memberOf, through.host, { ...admin(wanted, through), id })
 }
@@ -40,12 +40,12 @@ export function askMark({ host, id }: ReplicaSpec) {
   return ask(mark, host, { id })
 }
 
-/** Whether an id is a member that is not well, as `through` tells it. */
+/** Returns a check that replica `id` is either a healthy member or not a member at all. */
 export function isNotUnwell(wanted: Wanted, through: ReplicaSpec, id: string): Check {
   return { ...ask(unwell, through.host, { ...admin(wanted, through), id }), is: { unwell: false } }
 }
 
-/** Whatever parts of replicas a host carries. */
+/** Returns the query for all DTR containers and volumes on a host. */
 export function askReplica({ host }: Pick<ReplicaSpec, 'host'>) {
   return ask(replica, host)
 }
@@ -66,7 +66,7 @@ export function askSettings(wanted: Wanted, replica: ReplicaSpec) {
   return ask(settings, replica.host, admin(wanted, replica))
 }
 
-/** Which of the managers the registry asks who its users are. */
+/** Returns the query for the UCP manager that authenticates DTR's users. */
 export function askAsked(wanted: Wanted, replica: ReplicaSpec) {
   const { topology, ucp } = wanted
   const managers = Object.fromEntries(
@@ -83,12 +83,12 @@ export function askWebCertificate({ host, httpsPort }: ReplicaSpec) {
   return ask(webCertificate, host, { port: httpsPort })
 }
 
-/** What a question needs that a replica answers to the administrator alone. */
+/** Returns the port and administrator credentials for an API query. */
 export function admin({ ucp }: Wanted, { httpsPort }: ReplicaSpec) {
   return { port: httpsPort, username: ucp.adminUsername, password: { ...ucp.adminPassword } }
 }
 
-/** The replica runs on its host, answers, and reports itself well to the database: what install and join are for. */
+/** Returns the checks that a replica runs the expected version, responds and is a healthy member. */
 export function replicaIsUp(wanted: Wanted, replica: ReplicaSpec): readonly Check[] {
   const { id } = replica
   return [
@@ -98,9 +98,7 @@ export function replicaIsUp(wanted: Wanted, replica: ReplicaSpec): readonly Chec
   ]
 }
 
-/**
- * As `replicaIsUp`, of a version or any later one: what a step before an upgrade may promise, since it still holds when the upgrade is done.
- */
+/** Returns the checks that a replica is healthy and runs `version` or later, so they still pass after an upgrade. */
 export function replicaRuns(wanted: Wanted, replica: ReplicaSpec, version: string): readonly Check[] {
   const { id, host } = replica
   return [
@@ -111,28 +109,31 @@ export function replicaRuns(wanted: Wanted, replica: ReplicaSpec, version: strin
   ]
 }
 
-/** As `replica` sees it: these members and no others, all of them well. */
+/** Returns a check that `replica` sees a healthy cluster, optionally with exactly the members `ids`. */
 export function clusterIsWhole(wanted: Wanted, replica: ReplicaSpec, ids?: readonly string[]): Check {
   const is: Json = ids === undefined ? { whole: true } : { whole: true, ids: [...ids].sort() }
   return { ...askCluster(wanted, replica), is }
 }
 
-/** What facts say of one planned replica. 'unknown' when they do not say. */
 export function stateOf(replica: ReplicaSpec, facts: Facts): 'absent' | 'stopped' | 'running' | 'unknown' {
-  const seen = answerTo(askReplica(replica), facts)
-  if (seen === undefined) return 'unknown'
-  const own = seen?.[replica.id]
-  // Volumes alone are no replica that could be started, and neither is a part of its containers.
-  if (!own || own.containers === 0 || own.half) return 'absent'
-  return own.running ? 'running' : 'stopped'
+  const replicasOnHost = answerTo(askReplica(replica), facts)
+  if (replicasOnHost === undefined) return 'unknown'
+  const containers = replicasOnHost?.[replica.id]
+  // A replica with only volumes, or only some containers, cannot be started.
+  if (!containers || containers.containers === 0 || containers.half) return 'absent'
+  return containers.running ? 'running' : 'stopped'
 }
 
-/** The replica through which others join and which is asked for the whole: the first that facts know to be healthy, else the first. */
-export function donorOf(wanted: Wanted, facts: Facts, going: ReadonlySet<string> = new Set()): ReplicaSpec {
-  const staying = wanted.dtr.replicas.filter(one => !going.has(one.id))
+/** Chooses the replica that others join through: the first healthy one, or else the first in the playbook. */
+export function donorOf(
+  wanted: Wanted,
+  facts: Facts,
+  leavingIds: ReadonlySet<string> = new Set(),
+): ReplicaSpec {
+  const staying = wanted.dtr.replicas.filter(replica => !leavingIds.has(replica.id))
   const replicas = staying.length > 0 ? staying : wanted.dtr.replicas
-  const answering = replicas.filter(one => answerTo(askPing(one), facts)?.code === 200)
-  // A stray answers too, and knows nothing of the others.
+  const answering = replicas.filter(replica => answerTo(askPing(replica), facts)?.code === 200)
+  // A replica outside the database also responds to pings, so prefer a confirmed member.
   const isMember = ({ id }: ReplicaSpec): boolean =>
     answering.some(other => answerTo(askCluster(wanted, other), facts)?.members?.[id]?.ok)
   const donor = answering.find(isMember) ?? answering[0] ?? replicas[0]
@@ -140,7 +141,7 @@ export function donorOf(wanted: Wanted, facts: Facts, going: ReadonlySet<string>
   return donor
 }
 
-/** The manager whose own address bootstrappers use: the first that facts know to be healthy, else the first. */
+/** Chooses the UCP manager for the installer: the first healthy one, or else the first in the playbook. */
 export function managerOf({ ucp }: Wanted, facts: Facts): string {
   const healthy = ucp.managers.find(host =>
     matches(

@@ -8,56 +8,58 @@ import { askAsked, managerOf, type Wanted } from './questions.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 
 /**
- * UCP is to get certificates of another authority, and the registry trusts that of before. It keeps serving where it always asks a manager
- * whose authority it knows: all others are renewed first, then the registry is told to ask one of them, then the last one is renewed.
+ * Order of a UCP CA change that keeps DTR's logins working: renew the managers that DTR does not use,
+ * point DTR at a renewed manager, then renew the last one.
  */
 export interface Renewal {
-  /** The manager that the registry asks until it is told otherwise. */
+  /** The manager that DTR uses for logins at the start. */
   readonly asks: HostName
-  /** It asks none of the managers by its own address yet (a balancer, say), so it has to be told to ask this one first. */
+  /** True if DTR uses another address, such as a load balancer, and must first be pointed at the manager. */
   readonly detour: boolean
-  /** Managers to renew before the registry is told to ask another one. */
+  /** Managers to renew before DTR switches to another manager. */
   readonly first: readonly HostName[]
-  /** The manager it asks from then on, and the one that is renewed last. Absent: it asks a renewed one already. */
+  /** The manager that DTR switches to and the one renewed last. Absent if DTR already uses a renewed manager. */
   readonly then?: { readonly ask: HostName; readonly last: HostName }
 }
 
-/** Why the authority cannot be changed by a plan. */
+/** The reason why UCP's CA cannot be changed automatically. */
 export interface NoRenewal {
   readonly why: string
 }
 
-/** What is to be done, as it was seen; undefined: no authority changes. @param through the replica that is asked */
+/** Plans the order of a UCP CA change; undefined if the CA stays the same. */
 export function renewalOf(
   wanted: Wanted,
   through: ReplicaSpec,
   facts: Facts,
 ): Renewal | NoRenewal | undefined {
   const { ucp } = wanted
-  const old = ofAnotherAuthority(ucp, facts)
-  if (old.length === 0) return undefined
-  const seen = answerTo(askAsked(wanted, through), facts)
-  if (seen === undefined) return { why: 'the registry does not tell which manager it asks' }
-  // A registry that is still to come will ask the manager that its install is given.
-  const asks = (seen === null ? managerOf(wanted, facts) : (seen.manager ?? old.at(-1))) ?? ''
-  if (!old.includes(asks)) return { asks, detour: false, first: old }
+  const outdatedManagers = ofAnotherAuthority(ucp, facts)
+  if (outdatedManagers.length === 0) return undefined
+  const answer = answerTo(askAsked(wanted, through), facts)
+  if (answer === undefined) return { why: 'the registry does not tell which manager it asks' }
+  // If DTR is not installed yet, it will use the manager passed to its installer.
+  const asks =
+    (answer === null ? managerOf(wanted, facts) : (answer.manager ?? outdatedManagers.at(-1))) ?? ''
+  if (!outdatedManagers.includes(asks)) return { asks, detour: false, first: outdatedManagers }
   const running = ucp.managers.filter(host => runsOn(facts, host))
   const other = running.find(host => host !== asks)
-  if (other === undefined) return { why: 'there is no other manager that the registry could ask meanwhile' }
+  if (other === undefined)
+    return { why: 'no other manager could verify the registry logins during the change' }
   return {
     asks,
-    detour: seen?.manager === null,
-    first: old.filter(host => host !== asks),
+    detour: answer?.manager === null,
+    first: outdatedManagers.filter(host => host !== asks),
     then: { ask: other, last: asks },
   }
 }
 
-/** The manager that the registry asks is to leave: nobody could log in any more. @param through the replica that is asked */
+/** True if the UCP manager that authenticates DTR's users is about to be removed. */
 export function losesItsManager(wanted: Wanted, through: ReplicaSpec, facts: Facts): boolean {
   const { topology, ucp } = wanted
-  const at = answerTo(askAsked(wanted, through), facts)?.at
-  if (at === undefined) return false
-  const address = new URL(`https://${at}`).hostname.replace(/^\[|\]$/g, '')
+  const loginAddress = answerTo(askAsked(wanted, through), facts)?.at
+  if (loginAddress === undefined) return false
+  const address = new URL(`https://${loginAddress}`).hostname.replace(/^\[|\]$/g, '')
   const nodes = answerTo(ask(members, founder(ucp, facts)), facts) ?? []
   return leavers(topology, facts).some(
     ({ id, name }) =>

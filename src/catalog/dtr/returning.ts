@@ -4,19 +4,18 @@ import type { HostName, Step } from '../../plan/step.ts'
 import { engineIsOff } from './members.ts'
 import type { Wanted } from './questions.ts'
 
-/** Hosts of which nobody can tell whether they carry a replica: their engine is installed and off. */
+/** Returns the hosts whose Docker Engine is stopped, so their replicas cannot be listed. */
 export function untoldHosts({ topology }: Wanted, facts: Facts): readonly HostName[] {
   return topology.docker.hosts.filter(host => engineIsOff(topology, facts, host)).sort()
 }
 
-/**
- * The step, and where it makes or starts a replica that may be there already: it is whole again by itself once engines run (`mayFollow`), or when
- * it was well and is not for a moment when its turn comes.
- */
+/** Marks an install, join or start as possibly unnecessary, if the replica may recover once Docker is running. */
 export function returning(step: Step, wanted: Wanted, facts: Facts): Step {
   if (!['dtr.install', 'dtr.join', 'dtr.start'].includes(step.kind)) return step
-  const wasWell = step.goal.every(check => holds(check, facts))
-  if (!wasWell && !untoldHosts(wanted, facts).includes(step.host)) return step
-  const hosts = [...new Set([...wanted.dtr.replicas.map(one => one.host), ...wanted.ucp.managers])].sort()
+  const goalHolds = step.goal.every(check => holds(check, facts))
+  if (!goalHolds && !untoldHosts(wanted, facts).includes(step.host)) return step
+  const hosts = [
+    ...new Set([...wanted.dtr.replicas.map(replica => replica.host), ...wanted.ucp.managers]),
+  ].sort()
   return { ...step, mayFollow: { checks: step.goal, hosts } }
 }

@@ -22,8 +22,8 @@ const ownPages: readonly RulePage[] = [
     code: 'RB0311',
     severity: 'error',
     title: 'Two replicas',
-    why: 'Two tolerate no loss, since each needs the other to write, and may even be slower than one. Two is only a state to pass through on the way from one to three.',
-    fix: 'Use 1, or 3 (tolerates 1).',
+    why: 'Two replicas tolerate no failure, since each needs the other to write, and may even be slower than one. Two is only a state to pass through on the way from one to three.',
+    fix: 'Use 1 replica, or 3 to tolerate one failure.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
@@ -34,7 +34,7 @@ const ownPages: readonly RulePage[] = [
     severity: 'error',
     title: 'An even number of replicas',
     why: 'The database works while more than half of its members do. An even number tolerates no more losses than the odd number below it, and can split in half, which is very hard to repair.',
-    fix: 'Use 1, 3, 5 or 7.',
+    fix: 'Use 1, 3, 5 or 7 replicas.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
@@ -46,14 +46,14 @@ const ownPages: readonly RulePage[] = [
     severity: 'error',
     title: 'More than seven replicas',
     why: 'Every replica takes part in replication. Seven is the most that the tool recommends, and more is documented nowhere.',
-    fix: 'Use 7 or fewer.',
+    fix: 'Use at most 7 replicas.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/join.md'],
   },
   {
     code: 'RB0314',
     severity: 'error',
     title: 'Two replicas on one host',
-    why: 'They would need the same ports, and losing the host would take both.',
+    why: 'Both replicas would need the same ports, and a failure of the host would stop both.',
     fix: 'Give each replica its own host.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/architecture.md'],
   },
@@ -62,7 +62,7 @@ const ownPages: readonly RulePage[] = [
     severity: 'error',
     title: 'A replica on a manager',
     why: 'DTR belongs on workers. On a manager its installer only warns, but people report instability, and replicas that do not come back after the engine restarts.',
-    fix: 'Use a worker.',
+    fix: 'Move the replica to a worker node.',
     acceptable: true,
     sources: [
       "Output of DTR's bootstrapper, captured by its users",
@@ -73,7 +73,7 @@ const ownPages: readonly RulePage[] = [
     code: 'RB0316',
     severity: 'note',
     title: 'Only one replica',
-    why: 'If it is lost, there is no registry until it is restored.',
+    why: 'If the only replica fails, the registry is down until it is restored.',
     fix: 'Three replicas tolerate the loss of one.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/index.md'],
   },
@@ -101,7 +101,7 @@ const ownPages: readonly RulePage[] = [
     severity: 'error',
     title: 'HTTP and HTTPS use the same port',
     why: 'A replica listens on both ports, so they must differ.',
-    fix: 'Change one of the two.',
+    fix: 'Change httpPort or httpsPort of the replica.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md'],
   },
   {
@@ -119,7 +119,7 @@ export const pages: readonly RulePage[] = [...ownPages, ...versionPages, ...extr
 
 const find = finder([...ownPages, ...networkPages])
 
-/** What can be said about the registry from the playbook alone. */
+/** Validates the playbook's DTR settings without contacting any host. */
 export function rules(topology: Topology): readonly Finding[] {
   const { dtr } = topology
   if (dtr === undefined) return []
@@ -159,7 +159,7 @@ function sizing(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
       find(
         'RB0313',
         path,
-        `${count} replicas: 7 is the most that works well`,
+        `${count} replicas are too many: DTR recommends at most 7`,
         'use 7 (tolerates 3) or fewer',
       ),
     )
@@ -173,16 +173,16 @@ function sizing(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
       ),
     )
   }
-  const deadly = deadlySite(
+  const majoritySite = deadlySite(
     topology,
     replicas.map(({ host }) => host),
   )
-  if (deadly !== undefined)
+  if (majoritySite !== undefined)
     findings.push(
       find(
         'RB0319',
         path,
-        `${deadly.count} of ${count} replicas stand in site '${deadly.site}': the majority goes with it`,
+        `${majoritySite.count} of ${count} replicas stand in site '${majoritySite.site}': the majority goes with it`,
         'move replicas to other sites',
       ),
     )
@@ -201,8 +201,8 @@ function hosts({ ucp }: Topology, { replicas }: DtrSpec): readonly Finding[] {
           path,
           `'${host}' already carries replica ${first + 1}`,
           free.length > 0
-            ? `use a host of its own; without a replica: ${free.join(', ')}`
-            : 'use a host of its own',
+            ? `give each replica its own host; workers without a replica: ${free.join(', ')}`
+            : 'give each replica its own host',
         ),
       ]
     if (ucp?.managers.includes(host))
@@ -211,7 +211,9 @@ function hosts({ ucp }: Topology, { replicas }: DtrSpec): readonly Finding[] {
           'RB0315',
           path,
           `'${host}' is a manager; replicas belong on workers`,
-          free.length > 0 ? `use a worker; without a replica: ${free.join(', ')}` : 'use a worker',
+          free.length > 0
+            ? `move the replica to a worker; workers without a replica: ${free.join(', ')}`
+            : 'move the replica to a worker',
         ),
       ]
     return []
@@ -219,7 +221,7 @@ function hosts({ ucp }: Topology, { replicas }: DtrSpec): readonly Finding[] {
 }
 
 function ports({ ucp, accepts }: Topology, { replicas }: DtrSpec): readonly Finding[] {
-  // On a manager only where that is accepted: until then it is the host that is wrong.
+  // Check a manager's ports only if the playbook accepts replicas on managers (RB0315).
   const mayShare = accepts?.some(({ code }) => code === 'RB0315') === true
   return replicas.flatMap(({ host, httpPort, httpsPort }, i) => {
     const taken =
@@ -247,7 +249,7 @@ function ports({ ucp, accepts }: Topology, { replicas }: DtrSpec): readonly Find
             'RB0709',
             ['dtr', 'replicas', i, key],
             `port ${port} of '${host}' is UCP's own (${use})`,
-            'choose another',
+            'choose another port for the replica',
           ),
         )
       if (interlockPorts.includes(port))
@@ -274,8 +276,8 @@ function overlay(topology: Topology, { replicas, extraFlags }: DtrSpec): readonl
       find(
         'RB0705',
         path,
-        `${flag.value} is no address range`,
-        subnet === undefined ? 'as in 10.2.0.0/24' : `write ${showCidr(subnet)}`,
+        `${flag.value} is not a valid CIDR address range`,
+        subnet === undefined ? 'write a range such as 10.2.0.0/24' : `write ${showCidr(subnet)}`,
       ),
     ]
   }
@@ -292,7 +294,7 @@ function overlay(topology: Topology, { replicas, extraFlags }: DtrSpec): readonl
             'RB0706',
             path,
             `${flag.value} is in use on '${used.host}' (${topology.hosts[used.host]?.address ?? ''})`,
-            'choose a free range',
+            'choose an unused address range for --overlay-subnet',
           ),
         ]),
     ...(pods !== undefined && overlaps(subnet, pods)
@@ -301,7 +303,7 @@ function overlay(topology: Topology, { replicas, extraFlags }: DtrSpec): readonl
             'RB0706',
             path,
             `${flag.value} overlaps the pods (${topology.ucp?.podCidr ?? ''})`,
-            'choose a free range',
+            'choose an unused address range for --overlay-subnet',
           ),
         ]
       : []),

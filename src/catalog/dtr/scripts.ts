@@ -1,39 +1,32 @@
 /**
- * Shell texts for the registry, each named by the word that follows it in argv. POSIX sh, curl, docker and coreutils only.
- * Credentials arrive on stdin as curl configuration and only ever go to this host's own loopback.
- * Read-only ones answer within seconds: all questions to a host share one round trip and its time limit.
+ * Shell scripts for DTR. They need only POSIX sh, curl, docker and coreutils. Credentials arrive on stdin as a curl
+ * config and are sent only to loopback. Read-only scripts must be fast: all queries to a host share one timeout.
  */
 
-/**
- * Read-only: containers and volumes of any replica on this host, and the bootstrapper's helper, listed at the same time. Older releases have no
- * label for the version, and name it in that of the compose project.
- */
+/** Lists DTR's containers and volumes on this host. Older releases put the version in the compose project label. */
 export const replicaScript = `{ docker volume ls --quiet --filter name=dtr- && echo end; } | {
   docker ps --all --no-trunc --filter name=dtr- --format '{{.Names}}|{{or (.Label "com.docker.dtr.version") (.Label "com.docker.compose.project")}}|{{.Status}}|{{.CreatedAt}}|{{.Ports}}' || exit
   echo volumes
   cat
 }`
 
-/** Read-only. Words: PORT. The host's own clock first, so that the age of self-reports needs no clock of ours. */
+/** Prints the host's time, which is needed for report ages, and DTR's cluster status. Argument: PORT. */
 export const clusterScript = `date -u +%s
 exec curl -sS -k --max-time 8 --config - -w '\\n%{http_code}\\n' "https://127.0.0.1:$1/api/v0/meta/cluster_status"`
 
-/**
- * Words: PORT, then a command; standard input: curl configuration with the login. Runs the command unless the replica on this host accepts
- * the login.
- */
+/** Runs a command unless the local replica accepts the login on stdin. Arguments: PORT COMMAND... */
 export const unlessLoginWorksScript = `port=$1; shift
 code=$(curl -s -k --max-time 20 --config - -o /dev/null -w '%{http_code}' "https://127.0.0.1:$port/api/v0/meta/cluster_status")
 [ "$code" = 200 ] || exec "$@"`
 
-/** Words: a command, whose failure is ignored. */
+/** Runs the arguments as a command and ignores its failure. */
 export const tryScript = '"$@" || true'
 
-/** Read-only: name, image and published ports of each replica's front on this host. */
+/** Prints the name, image and published ports of each DTR nginx container on this host. */
 export const portsScript = `docker ps --all --no-trunc --filter name=dtr-nginx- --format '{{.Names}}|{{.Image}}|{{.Ports}}' || exit
 echo end`
 
-/** Read-only. Words: PORT. Three documents, each followed by its status code on a line of its own. */
+/** Fetches the settings, the storage settings and one repository, each with its HTTP status. Argument: PORT. */
 export const settingsScript = `set -u
 config=$(cat)
 get() {
@@ -45,9 +38,7 @@ get /api/v0/admin/settings/registry
 get '/api/v0/repositories?pageSize=1'
 echo end`
 
-/**
- * Words: METHOD PORT PATH CODES. Anything but the status codes in CODES is a failure, told with the registry's own words.
- */
+/** Sends an API request and fails unless the HTTP status is in CODES. Arguments: METHOD PORT PATH CODES. */
 export const apiScript = `set -u
 answer=$(curl -sS -k --max-time 60 --config - -X "$1" -H 'Content-Type: application/json' -w '\\n%{http_code}' "https://127.0.0.1:$2$3") || exit
 code=\${answer##*
@@ -56,7 +47,7 @@ case " $4 " in *" $code "*) exit 0 ;; esac
 printf '%s\\n' "$answer" >&2
 exit 22`
 
-/** Members of a JSON object but `storage` and `keep_metadata`, each with a comma before it. Fails where `storage` is no object in it. */
+/** Awk program that prints a JSON object's members except `storage` and `keep_metadata`. Fails without `storage`. */
 const OTHERS = `{ text = text $0 "\\n" }
 END {
   for (i = 1; i <= length(text); i++) {
@@ -78,8 +69,8 @@ END {
 }`
 
 /**
- * Words: PORT; standard input: the login as a line of curl configuration, then the new `storage` section. Reads the registry's settings and puts
- * them back with this section and `keep_metadata`, without which every tag goes. A document of another form is left as it is.
+ * Replaces DTR's storage settings and sets `keep_metadata`, which preserves the tags.
+ * Argument: PORT; stdin: the login as a curl config line, then the new `storage` section.
  */
 export const keepScript = `set -u
 IFS= read -r login || exit
@@ -103,7 +94,7 @@ case $code in 200|201|202|204) exit 0 ;; esac
 printf '%s\\n' "$answer" | tail -c 400 >&2
 exit 22`
 
-/** Words: PORT ID. Fails when the database knows the id: then nothing of it may be cleared away. */
+/** Exits with 3 if the replica is a database member, whose data must not be deleted. Arguments: PORT ID. */
 export const unknownScript = `set -u
 answer=$(curl -sS -k --max-time 20 --config - -w '\\n%{http_code}' "https://127.0.0.1:$1/api/v0/meta/cluster_status") || exit
 code=\${answer##*
@@ -118,10 +109,7 @@ case $health in
     exit 3 ;;
 esac`
 
-/**
- * Words: HTTPS_PORT ID, then the command line that removes it; standard input: as for `unknownScript`. Runs it where the registry knows the
- * id, and is done where it does not. A registry that cannot say is neither.
- */
+/** Runs the removal command only if the replica is a database member. Arguments: PORT ID COMMAND... */
 export const leaveScript = `known() (
 ${unknownScript}
 )
@@ -135,9 +123,8 @@ case $? in
 esac`
 
 /**
- * Words: LEFT HTTPS_PORT ID, then the command line that removes it; standard input: as for `unknownScript`. Before a join: nothing to do where the
- * registry does not know the id. Where it does, and a run of ours broke off there (LEFT is 'ours', see markScript), that half replica is taken out, so
- * that it is joined anew. Any other member is somebody's.
+ * Removes the member left by an interrupted join. Fails if the id is a member for any other reason.
+ * Arguments: MARK PORT ID COMMAND..., where MARK is the output of `readMarkerScript`.
  */
 export const anewScript = `known() (
 ${unknownScript}
@@ -154,10 +141,7 @@ fi
 printf '%s\\n' "$why" >&2
 exit "$code"`
 
-/**
- * Words: IMAGE. Right before a bootstrapper: the helper container of a run that has ended goes, since its name would stop this one; the end of
- * its log is shown first. Then the image is used when it is there, and pulled otherwise.
- */
+/** Removes an exited helper container, then pulls the installer image if it is missing. Argument: IMAGE. */
 export const imageScript = `if [ "$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null)" = false ]; then
   docker logs --tail 20 dtr-phase2 2>&1
   docker rm dtr-phase2 >/dev/null || exit
@@ -165,14 +149,11 @@ fi
 docker image inspect "$1" >/dev/null 2>&1 || exec docker pull "$1"`
 
 /**
- * Words: ID, then the bootstrapper's command line. What makes a repeat safe: a mark under /run says that a run of ours for
- * this very id has begun and not ended well. With the mark, what that run left is cleared; without it, parts of the id that
- * are there already are somebody's, and the run refuses. A mark older than a day no longer counts, and a restart of the
- * host forgets it: then a person decides. The helper container is cleared only when it no longer runs.
- *
- * Both phases are containers, which no signal to this command's own processes ends. So TERM, from the time limit or from a person, ends them: the
- * first phase first, which could begin the second again. A join or install that broke off is cleared and begun anew. KILL comes ten
- * seconds later.
+ * Runs an install or join so that it is safe to repeat. Arguments: ID COMMAND...
+ * A marker file under /run records an unfinished run and expires after a day or a reboot. With the marker, the
+ * replica's leftover containers and volumes are deleted; without it, leftovers make the script fail.
+ * Signals do not reach the installer's containers, so on TERM the script removes them. Phase 1 is removed first,
+ * because it could restart phase 2.
  */
 export const runScript = `set -u
 id=$1; shift
@@ -214,13 +195,13 @@ fi
 [ "$code" -ne 0 ] || rm -f "$mark"
 exit "$code"`
 
-/** Read-only. Words: ID. Whether a run of ours for this id has begun lately and not ended well: see runScript. */
+/** Prints 'ours' if `guardedRunScript` left a recent marker file for the replica, else 'none'. Argument: ID. */
 export const markScript = `[ -n "$(find "/run/runbook-dtr-$1" -mmin -1440 2>/dev/null)" ] && echo ours || echo none`
 
 /**
- * Read-only. Words: PORT. Waits until a replica has been well for half a minute, or ill for a whole one. A registry looks at its storage every ten
- * seconds and says so after the third failure: until then it is well with a store that it does not reach.
- * Source: https://distribution.github.io/distribution/about/configuration/#storagedriver
+ * Waits until a replica has been healthy for 30 s or unhealthy for 60 s. Argument: PORT.
+ * The registry only reports a storage failure after three failed checks, ten seconds apart:
+ * https://distribution.github.io/distribution/about/configuration/#storagedriver
  */
 export const steadyScript = `good=0 bad=0
 while [ "$good" -lt 7 ] && [ "$bad" -lt 12 ]; do
@@ -228,20 +209,20 @@ while [ "$good" -lt 7 ] && [ "$bad" -lt 12 ]; do
   sleep 5
 done`
 
-/** Clears the helper of a run that has ended, after showing the end of its log. One that runs is left alone. */
+/** Prints the end of an exited helper container's log and removes the container. Fails if it still runs. */
 export const clearScript = `set -u
 running=$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null) || exit 0
 [ "$running" = false ] || { echo "runbook: dtr-phase2 runs: another bootstrapper is at work" >&2; exit 3; }
 docker logs --tail 20 dtr-phase2 2>&1
 exec docker rm dtr-phase2`
 
-/** Takes containers and volumes of all replicas off this host, and the helper of a run that has ended. Nobody else's names begin so. */
+/** Deletes all DTR containers and volumes on this host. Fails while DTR's installer is running. */
 export const sweepScript = `running=$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null)
 [ "$running" != true ] || { echo "runbook: dtr-phase2 runs: a bootstrapper is at work" >&2; exit 3; }
 docker ps --all --format '{{.Names}}' | grep -E '^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$' | while read -r name; do docker rm --force "$name" >/dev/null || exit; done
 docker volume ls --quiet | grep -E '^dtr-[a-z-]+-[0-9a-f]{12}$' | while read -r name; do docker volume rm "$name" >/dev/null || exit; done`
 
-/** Words: ID. Starts the stopped containers of a replica that is a member, the database first. */
+/** Starts a replica's containers, the database first. Argument: ID. */
 export const startScript = `set -u
 names=$(docker ps --all --format '{{.Names}}') || exit 1
 c=$(printf '%s\\n' "$names" | grep -E "^dtr-[a-z-]+-$1\\$" | sort)
@@ -249,9 +230,8 @@ c=$(printf '%s\\n' "$names" | grep -E "^dtr-[a-z-]+-$1\\$" | sort)
 docker start "dtr-rethinkdb-$1" && docker start $c`
 
 /**
- * Read-only. Words: ID. When the newest table of a replica's database on this host was last written, in seconds since 1970 by its own clock;
- * 'none' without a volume or a file of it. Its log and what it keeps of the cluster (metadata) say nothing of the data: a member that was away for a
- * week writes both as soon as it is started, and would be taken for the newest.
+ * Prints the Unix time of the last write to a replica's database tables. Argument: ID.
+ * Log and metadata files are ignored, because even an outdated member writes them at startup.
  */
 export const dataScript = `v=$(docker volume ls --quiet --filter "name=dtr-rethink-$1") || exit
 case $v in *"dtr-rethink-$1"*) ;; *) echo none=1; echo end=1; exit 0 ;; esac
@@ -263,10 +243,7 @@ at=$(newest ! -name log_file ! -name '*metadata' ! -path '*/tmp/*')
 [ -n "$at" ] && echo "written=$at" || echo none=1
 echo end=1`
 
-/**
- * Words: ID. Takes containers and volumes of one id off this host: those of a member that the registry has let go of, whose data is of a
- * registry that is no more.
- */
+/** Deletes the containers and volumes of a replica that is no longer a member. Argument: ID. */
 export const wipeScript = `names=$(docker ps --all --format '{{.Names}}') || exit
 volumes=$(docker volume ls --quiet) || exit
 c=$(printf '%s\\n' "$names" | grep -E "^dtr-[a-z-]+-$1\\$")
@@ -274,7 +251,7 @@ v=$(printf '%s\\n' "$volumes" | grep -E "^dtr-[a-z-]+-$1\\$")
 [ -z "$c" ] || docker rm --force $c >/dev/null || exit
 [ -z "$v" ] || docker volume rm --force $v >/dev/null`
 
-/** Words: ID. Restarts the containers of a replica, so that each mounts its storage anew. */
+/** Restarts a replica's containers so that they remount their storage. Argument: ID. */
 export const restartScript = `names=$(docker ps --all --format '{{.Names}}') || exit
 c=$(printf '%s\\n' "$names" | grep -E "^dtr-[a-z-]+-$1\\$" | sort)
 [ -n "$c" ] || { echo "runbook: no container of replica $1 is on this host" >&2; exit 3; }

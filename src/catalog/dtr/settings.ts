@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto'
 import type { Json } from '../../plan/step.ts'
 import { isObject, member, objectOf, type OrRefused, parseJson, textOf } from '../os/text.ts'
 
-/** How the registry is set. */
+/** DTR's settings, as read from its API. */
 export type Settings = {
-  /** The name that clients use, as `plainName` writes it. */
+  /** External host name, in lower case and without ':443'. */
   readonly host: string
   readonly storage: Storage
-  /** No repository exists. */
+  /** True if the registry has no repositories. */
   readonly empty: boolean
   readonly createOnPush: boolean
   readonly readOnly: boolean
@@ -18,19 +18,19 @@ export type Settings = {
       readonly httpsPort: number | null
     }
   }
-  /** Digest of the web certificate; '' when none is told. */
+  /** SHA-256 of the web certificate; '' if DTR reports none. */
   readonly certificate: string
-  /** The same of its authority. */
+  /** SHA-256 of the web certificate's CA; '' if DTR reports none. */
   readonly authority: string
 }
 
-/** What a replica answers, if it does. */
+/** Result of a settings query: null if nothing listens, undefined if unknown. */
 export type SeenSettings = OrRefused<Settings> | null | undefined
 
-/** `kind`: local, path, nfs or the object store's name, with its open settings; keys and passwords are never kept. */
+/** Storage type (local, path, nfs or an object store) and its non-secret settings. */
 export type Storage = { readonly kind: string; readonly [name: string]: Json }
 
-/** Members of a store's settings that are no secret; everything else the registry says is dropped. */
+/** Storage settings that are not secret. All other settings are discarded. */
 const OPEN = [
   'bucket',
   'region',
@@ -46,7 +46,7 @@ const OPEN = [
 ]
 const OBJECT_STORES = ['s3', 'azure', 'gcs', 'swift', 'oss']
 
-/** Reads the output of `settingsScript`. Undefined when anything is missing. */
+/** Parses the output of `settingsScript`. Returns undefined if the output is incomplete. */
 export function readSettings(stdout: string): OrRefused<Settings> | undefined {
   const lines = stdout.split('\n').filter(line => line !== '')
   if (lines.at(-1) !== 'end') return undefined
@@ -60,9 +60,9 @@ export function readSettings(stdout: string): OrRefused<Settings> | undefined {
     answers.push({ code: Number(line), body: parseJson(body.join('\n')) })
     body = []
   }
-  const bad = answers.find(one => one.code !== 200)
-  if (bad) return { code: bad.code }
-  const [meta, registry, repositories] = answers.map(one => one.body)
+  const failure = answers.find(response => response.code !== 200)
+  if (failure) return { code: failure.code }
+  const [meta, registry, repositories] = answers.map(response => response.body)
   const listed = member(repositories, 'repositories')
   if (!isObject(meta) || !isObject(registry) || !Array.isArray(listed)) return undefined
   return {
@@ -77,22 +77,21 @@ export function readSettings(stdout: string): OrRefused<Settings> | undefined {
   }
 }
 
-/** The name that clients use, as it is compared: 'DTR.example.com:443' is dtr.example.com. */
+/** Normalizes a host name for comparison: 'DTR.example.com:443' becomes 'dtr.example.com'. */
 export function plainName(host: string): string {
   return host.toLowerCase().replace(/:443$/, '')
 }
 
-/** Where each member stands, by id. */
-function places(given: Json | undefined): Settings['replicas'] {
+function places(replicaSettings: Json | undefined): Settings['replicas'] {
   return Object.fromEntries(
-    Object.entries(objectOf(given))
+    Object.entries(objectOf(replicaSettings))
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([id, one]) => [
+      .map(([id, entry]) => [
         id,
         {
-          node: textOf(member(one, 'node')),
-          httpPort: port(member(one, 'HTTPPort')),
-          httpsPort: port(member(one, 'HTTPSPort')),
+          node: textOf(member(entry, 'node')),
+          httpPort: port(member(entry, 'HTTPPort')),
+          httpsPort: port(member(entry, 'HTTPSPort')),
         },
       ]),
   )
@@ -102,7 +101,7 @@ function port(value: Json | undefined): number | null {
   return typeof value === 'number' ? value : null
 }
 
-/** sha256 of the PEM text with exactly one line end behind it, as files have it; '' when the registry tells none. */
+/** Hashes PEM text with exactly one trailing newline, so that the hash matches that of the file. */
 function fingerprint(pem: string): string {
   return pem.trim() === '' ? '' : createHash('sha256').update(`${pem.trim()}\n`).digest('hex')
 }
@@ -111,8 +110,10 @@ function storage(meta: Json, registry: Json): Storage {
   const section = member(registry, 'storage') ?? member(member(registry, 'config'), 'storage')
   const kind = OBJECT_STORES.find(name => isObject(member(section, name)))
   if (kind !== undefined) {
-    const open = Object.entries(objectOf(member(section, kind))).filter(([name]) => OPEN.includes(name))
-    return { kind, ...Object.fromEntries(open) }
+    const publicSettings = Object.entries(objectOf(member(section, kind))).filter(([name]) =>
+      OPEN.includes(name),
+    )
+    return { kind, ...Object.fromEntries(publicSettings) }
   }
   const nfsHost = textOf(member(meta, 'nfsHost'))
   if (nfsHost !== '')

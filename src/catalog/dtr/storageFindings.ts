@@ -13,117 +13,121 @@ import type { SeenSettings } from './settings.ts'
 
 const path = ['storage']
 
-/** Storage is never changed by surprise: a registry that uses another one is an error, not something to correct. */
-export function storageDiffers(wanted: Wanted, intent: Changes, facts: Facts): readonly Finding[] {
+/** Reports differences between DTR's storage and the playbook. A switch needs the operator's confirmation. */
+export function storageDiffers(wanted: Wanted, changes: Changes, facts: Facts): readonly Finding[] {
   const donor = donorOf(wanted, facts)
-  const { storage: to, accepts } = wanted.topology
+  const { storage: target, accepts } = wanted.topology
   const settings = answerTo(askSettings(wanted, donor), facts)
-  if (!settings?.storage || !differs(to, settings))
+  if (!settings?.storage || !differs(target, settings))
     return [
-      ...otherWay(to, settings, donor.host),
+      ...otherWay(target, settings, donor.host),
       ...otherKey(wanted, facts),
-      ...otherMount(wanted, intent, donor.host),
+      ...otherMount(wanted, changes, donor.host),
       ...takesNoPushes(settings, donor.host),
     ]
-  const found = find(
+  const mismatch = find(
     STORAGE_DIFFERS,
     path,
-    `the registry keeps its images in ${show(settings.storage)}, the playbook says ${show(exactStorage(to))}`,
+    `the registry keeps its images in ${show(settings.storage)}, the playbook says ${show(exactStorage(target))}`,
     'write what is there; or copy the blobs with the registry read-only, and accept this finding with where and when: the switch then keeps the tags',
     donor.host,
   )
-  if (accepts?.some(({ code }) => code === STORAGE_DIFFERS) !== true) return [found]
-  if (intent.migrates !== undefined) return [found, ...notReady(wanted, settings, facts)]
-  const version = intent.census.version ?? wanted.dtr.version
+  if (accepts?.some(({ code }) => code === STORAGE_DIFFERS) !== true) return [mismatch]
+  if (changes.migrationOrder !== undefined) return [mismatch, ...notReady(wanted, settings, facts)]
+  const version = changes.census.version ?? wanted.dtr.version
   const refused =
-    to.kind === 'local'
+    target.kind === 'local'
       ? find(
           'RB0887',
           path,
-          'nothing leads a registry back to storage of its own on one disk',
-          'write the storage that is used',
+          'DTR cannot switch back to local disk storage',
+          'set the storage that the registry currently uses in the playbook',
           donor.host,
         )
       : find(
           'RB0887',
           path,
-          `DTR ${version} erases every tag when its storage is switched to ${to.kind}`,
-          `upgrade to ${keepsFrom(to)} or later first`,
+          `DTR ${version} erases every tag when its storage is switched to ${target.kind}`,
+          `upgrade to ${keepsFrom(target)} or later first`,
           donor.host,
         )
-  return [found, refused]
+  return [mismatch, refused]
 }
 
-/** Members that go while each keeps images of its own: `remove` clears the disk of their hosts. */
-export function imagesThatGo(wanted: Wanted, intent: Changes, facts: Facts): readonly Finding[] {
-  const { witness, carried } = intent.census
+/** Reports replicas with local storage whose removal would delete images. */
+export function imagesThatGo(wanted: Wanted, changes: Changes, facts: Facts): readonly Finding[] {
+  const { witness, carried } = changes.census
   const settings = witness && answerTo(askSettings(wanted, witness), facts)
-  // What is on a host that is lost is lost with it.
-  const members = [...intent.broken, ...intent.inTheWay, ...intent.leavers].filter(
-    one => one.state === 'healthy' || carried.some(({ id }) => id === one.id),
+  // Ignore lost hosts, because their images are gone already.
+  const members = [...changes.broken, ...changes.blockingMembers, ...changes.leavers].filter(
+    member => member.state === 'healthy' || carried.some(({ id }) => id === member.id),
   )
-  const going = [...members, ...intent.strays]
+  const going = [...members, ...changes.strays]
   if (going.length === 0 || settings?.empty || settings?.storage?.kind !== 'local') return []
   const names = going.map(({ id, host }) => (host === undefined ? id : `${id} on ${host}`)).join(', ')
   return [
     find(
       'RB0807',
       ['dtr', 'replicas'],
-      `${names} shall go, with the images on its own disk that no other replica has`,
+      `${names} would be removed, along with images that exist only on its local disk`,
       'move the registry to shared storage first; or copy the images, and accept RB0807 with where they are',
     ),
   ]
 }
 
-/** The same place in the same store, reached otherwise. What the registry does not tell is not compared. */
-function otherWay(to: StorageSpec, settings: SeenSettings, host: string): readonly Finding[] {
-  const now = settings?.storage
+/** Reports connection settings of the object store that differ from the playbook. */
+function otherWay(target: StorageSpec, settings: SeenSettings, host: string): readonly Finding[] {
+  const current = settings?.storage
   const wanted: { readonly [key: string]: readonly [name: string, value: Json] } =
-    to.kind === 's3'
+    target.kind === 's3'
       ? {
-          secure: ['secure', to.secure],
-          skipVerify: ['skipverify', to.skipVerify],
-          v4auth: ['v4auth', to.v4auth],
+          secure: ['secure', target.secure],
+          skipVerify: ['skipverify', target.skipVerify],
+          v4auth: ['v4auth', target.v4auth],
         }
-      : to.kind === 'azure'
-        ? { realm: ['realm', to.realm] }
+      : target.kind === 'azure'
+        ? { realm: ['realm', target.realm] }
         : {}
   return Object.entries(wanted).flatMap(([key, [name, value]]) => {
-    const seen = shown(now?.[name])
-    if (now?.kind !== to.kind || seen === '' || seen === shown(value)) return []
-    const message = `the registry reaches its ${to.kind} storage with ${key} ${seen}, the playbook says ${shown(value)}`
+    const observed = shown(current?.[name])
+    if (current?.kind !== target.kind || observed === '' || observed === shown(value)) return []
+    const message = `the registry reaches its ${target.kind} storage with ${key} ${observed}, the playbook says ${shown(value)}`
     return [
       find(
         'RB0899',
         [...path, key],
         message,
-        `write ${seen}, or change it in the registry's own settings`,
+        `write ${observed}, or change it in the registry's own settings`,
         host,
       ),
     ]
   })
 }
 
-/** The registry goes on with the key that it was given, which ends for all replicas at once when it is taken back. */
+/** Reports that DTR uses another S3 access key than the playbook. Revoking that key would break all replicas. */
 function otherKey(wanted: Wanted, facts: Facts): readonly Finding[] {
   const donor = donorOf(wanted, facts)
-  const ask = askStoreKey(wanted, donor)
-  if (!ask || answerTo(ask, facts)?.key !== 'other') return []
+  const query = askStoreKey(wanted, donor)
+  if (!query || answerTo(query, facts)?.key !== 'other') return []
   return [
     find(
       'RB0899',
       [...path, 'accessKey'],
       'the registry reaches its s3 storage with another access key than the playbook names',
-      'give it the new key and its secret in its own settings, with the metadata kept, before the old key ends',
+      'enter the new key and secret in the DTR storage settings, keeping the metadata, before the old key is revoked',
       donor.host,
     ),
   ]
 }
 
-/** `reconfigure` with a storage flag erases every tag where it cannot be told to keep them. */
-function otherMount({ topology, dtr }: Wanted, { remounts }: Changes, host: string): readonly Finding[] {
+/** Reports changed NFS mount options if this DTR version cannot apply them without erasing all tags. */
+function otherMount(
+  { topology, dtr }: Wanted,
+  { changesMountOptions }: Changes,
+  host: string,
+): readonly Finding[] {
   const { storage } = topology
-  if (!remounts || mayMigrate(dtr.version, storage)) return []
+  if (!changesMountOptions || mayMigrate(dtr.version, storage)) return []
   return [
     find(
       'RB0899',
@@ -135,13 +139,13 @@ function otherMount({ topology, dtr }: Wanted, { remounts }: Changes, host: stri
   ]
 }
 
-/** What speaks against a switch for which the playbook says that all is copied. */
+/** Reports what blocks a storage switch: missing files, or a registry that still accepts pushes. */
 function notReady(wanted: Wanted, settings: SeenSettings, facts: Facts): readonly Finding[] {
   const donor = donorOf(wanted, facts)
-  const ask = askCopied(wanted.topology.storage, donor)
-  const said = ask && answerTo(ask, facts)
-  const seen = canLook(settings?.storage, said) ? said : undefined
-  const missing = seen === null ? 'its folder is not there' : lacking(seen)
+  const query = askCopied(wanted.topology.storage, donor)
+  const comparison = query && answerTo(query, facts)
+  const observed = canLook(settings?.storage, comparison) ? comparison : undefined
+  const missing = observed === null ? 'the target folder does not exist' : lacking(observed)
   return [
     ...(missing === undefined
       ? []
@@ -149,7 +153,7 @@ function notReady(wanted: Wanted, settings: SeenSettings, facts: Facts): readonl
           find(
             'RB0859',
             path,
-            `the images are not copied whole: ${missing}`,
+            `the copy of the images is incomplete: ${missing}`,
             'copy what the registry has mounted at /storage, with the folders in it, then try again',
             donor.host,
           ),
@@ -159,8 +163,8 @@ function notReady(wanted: Wanted, settings: SeenSettings, facts: Facts): readonl
           find(
             'RB0895',
             path,
-            'the registry takes pushes: what came after the copy would be lost with the switch',
-            `${READ_ONLY}, copy once more, then again; apply ends it after the switch`,
+            'the registry still accepts pushes, so images pushed after the copy would be lost in the storage switch',
+            `${READ_ONLY}, copy the images again, then retry; apply allows pushes again after the switch`,
             donor.host,
           ),
         ]
@@ -168,14 +172,14 @@ function notReady(wanted: Wanted, settings: SeenSettings, facts: Facts): readonl
   ]
 }
 
-function lacking(seen: Copied | undefined): string | undefined {
-  if (!seen?.missing) return undefined
-  return `${seen.missing} of ${seen.looked} files that were looked for are missing there or of another size, ${seen.first} for one`
+function lacking(observed: Copied | undefined): string | undefined {
+  if (!observed?.missing) return undefined
+  return `${observed.missing} of ${observed.looked} checked files are missing or differ in size, for example ${observed.first}`
 }
 
 const READ_ONLY = `make it read-only (POST /api/v0/meta/settings {"readOnlyRegistry": true})`
 
-/** Somebody has made it read-only, for a copy perhaps, and nobody has ended it. */
+/** Warns that the registry is in read-only mode. */
 function takesNoPushes(settings: SeenSettings, host: string): readonly Finding[] {
   if (!settings?.readOnly) return []
   return [
@@ -183,13 +187,13 @@ function takesNoPushes(settings: SeenSettings, host: string): readonly Finding[]
       'RB0896',
       ['dtr'],
       'the registry is read-only: every push is refused',
-      'when nobody needs it so any more: POST /api/v0/meta/settings {"readOnlyRegistry": false}',
+      'to allow pushes again, send POST /api/v0/meta/settings {"readOnlyRegistry": false}',
       host,
     ),
   ]
 }
 
 function show({ kind, ...rest }: { readonly [name: string]: Json }): string {
-  const more = Object.values(rest).filter(value => typeof value === 'string' && value !== '')
-  return more.length === 0 ? shown(kind) : `${shown(kind)} (${more.map(shown).join(', ')})`
+  const details = Object.values(rest).filter(value => typeof value === 'string' && value !== '')
+  return details.length === 0 ? shown(kind) : `${shown(kind)} (${details.map(shown).join(', ')})`
 }

@@ -5,9 +5,8 @@ import { curlUser } from './facts.ts'
 import { admin, type Wanted } from './questions.ts'
 
 /**
- * Read-only. Words: PORT; stdin: an access key, then the login as curl configuration. Compares the key with the one that the registry reaches its
- * store with, on the host itself: neither is printed. 'none' where the registry tells no key, or one of
- * them has signs that JSON may write in another way.
+ * Compares an access key with DTR's S3 key without printing either. Prints 'none' if they cannot be compared.
+ * Argument: PORT; stdin: the key, then a curl config with the login.
  */
 export const storeKeyScript = `IFS= read -r wanted || exit
 answer=$(curl -sS -k -f --max-time 10 --config - "https://127.0.0.1:$1/api/v0/admin/settings/registry") || exit
@@ -31,12 +30,12 @@ export const storeKey: Fact<{ readonly key: string }> = {
   }),
   parse(exit) {
     if (exit.code === 7) return null
-    const seen = fieldsOf(exit.stdout)
-    return exit.code === 0 && seen.get('end') === '1' ? { key: seen.get('key') ?? 'none' } : undefined
+    const fields = fieldsOf(exit.stdout)
+    return exit.code === 0 && fields.get('end') === '1' ? { key: fields.get('key') ?? 'none' } : undefined
   },
 }
 
-/** `dtr.storekey` through one replica; undefined where the playbook names no access key. */
+/** Returns the query that compares S3 access keys; undefined if the playbook sets no key. */
 export function askStoreKey(wanted: Wanted, replica: ReplicaSpec) {
   const { storage } = wanted.topology
   if (storage.kind !== 's3' || !storage.accessKey) return undefined

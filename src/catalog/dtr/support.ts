@@ -1,6 +1,6 @@
 import { DOCKER_LIFECYCLE, type SupportLine } from '../supportLine.ts'
 
-/** Lines of DTR, later MSR, oldest first. */
+/** Minor versions of DTR (later MSR) with their end-of-support dates, oldest first. */
 export const lines: readonly SupportLine[] = [
   { line: '2.5' },
   { line: '2.6', ends: '2020-11-06', source: DOCKER_LIFECYCLE },

@@ -6,9 +6,9 @@ import { find } from './find.ts'
 import type { Changes } from './changes.ts'
 import { managerOf, type Wanted } from './questions.ts'
 
-/** What stands between the version that runs and the one the playbook says. */
-export function versions(wanted: Wanted, intent: Changes, facts: Facts): readonly Finding[] {
-  const { way, census } = intent
+/** Reports a pending upgrade and anything that blocks it. */
+export function versions(wanted: Wanted, changes: Changes, facts: Facts): readonly Finding[] {
+  const { way, census } = changes
   const from = census.version ?? ''
   const path = ['dtr', 'version']
   const to = wanted.dtr.version
@@ -17,17 +17,17 @@ export function versions(wanted: Wanted, intent: Changes, facts: Facts): readonl
       return []
     case 'downgrade': {
       const newest = census.newest ?? from
-      const seen = census.mixed
+      const description = census.mixed
         ? `an upgrade of the registry from DTR ${from} to ${newest} stopped half way`
         : `the registry is DTR ${from}`
-      return [find('RB0880', path, `${seen}, the playbook says ${to}`, `write ${newest}, or later`)]
+      return [find('RB0880', path, `${description}, the playbook says ${to}`, `write ${newest}, or later`)]
     }
     case 'no-station':
       return [
         find(
           'RB0881',
           path,
-          `from ${from} to ${to} no version of line ${way.line} is known to stop at`,
+          `from ${from} to ${to} the upgrade must pass through ${way.line}, but runbook knows no ${way.line} release`,
           `upgrade to a ${way.line} version of your choice first`,
         ),
       ]

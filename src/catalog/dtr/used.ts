@@ -2,15 +2,12 @@ import { ask, type Fact, type Question } from '../../plan/fact.ts'
 import { textArg } from '../os/text.ts'
 import type { Wanted } from './questions.ts'
 
-/** Read-only, on a manager: the image of every service, as the swarm has pinned it. */
+/** Prints the pinned image of every swarm service. Runs on a manager. */
 export const usedScript = `ids=$(docker service ls --quiet) || exit
 [ -z "$ids" ] || docker service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}' $ids || exit
 echo end`
 
-/**
- * Images that services will pull again, each by its digest. A tag may have moved on since, and then nothing else names them: no registry lists images
- * without a tag.
- */
+/** Image digests that swarm services use. These images may have no tag, and registries do not list untagged images. */
 export const used: Fact<readonly string[]> = {
   name: 'dtr.used',
   subject: (_, host) => `the services that ${host} manages`,
@@ -33,7 +30,6 @@ export const used: Fact<readonly string[]> = {
   },
 }
 
-/** As the first manager tells it. */
 export function askUsed({ ucp, dtr }: Wanted): Question<readonly string[]> {
   return ask(used, ucp.managers[0] ?? '', { registry: new URL(dtr.externalUrl).host })
 }

@@ -1,27 +1,25 @@
 import type { Members, SeenMember } from './members.ts'
 
 /**
- * One word for the registry as a whole, inferred from the health endpoints. 'unwell': its database has its majority, and most
- * members call themselves ill all the same, as all do at once when their storage is away. 'no-login': its database has its majority,
- * and UCP does not check its logins.
+ * Overall state of the registry. With 'unwell', the database has quorum but most members are unhealthy, as in a
+ * storage outage. With 'no-login', the database has quorum but UCP does not verify logins.
  */
 export type Verdict = 'none' | 'healthy' | 'degraded' | 'unwell' | 'no-login' | 'lost' | 'ghost' | 'unknown'
 
-/** The verdict with what it was reached from. */
+/** The registry's overall state, with replica ids grouped by condition. */
 export interface Diagnosis {
   readonly verdict: Verdict
-  /** The number of members is even: no loss more than with one fewer, and it can split in half. */
+  /** True if the number of members is even, which adds no fault tolerance and risks a split brain. */
   readonly even: boolean
   readonly ghosts: readonly string[]
   readonly strays: readonly string[]
   readonly failed: readonly string[]
   readonly stopped: readonly string[]
-  /** The run that should have made them broke off. */
+  /** Ids of members left incomplete by an interrupted install or join. */
   readonly half: readonly string[]
   readonly healthy: readonly string[]
 }
 
-/** What can be done to a registry. */
 export type Operation =
   | 'install'
   | 'start'
@@ -35,10 +33,7 @@ export type Operation =
   | 'emergency-repair'
   | 'restore'
 
-/**
- * What is allowed under which verdict, inferred from the manual. `start` brings stopped containers back, which is the first aid after
- * a lost majority and changes no membership. `destroy` here means parts of an id that the database does not know.
- */
+/** Safe operations per registry state, inferred from the DTR manual. `destroy` is for non-members only. */
 export const allowed: { readonly [verdict in Verdict]: readonly Operation[] } = {
   none: ['install', 'start', 'destroy', 'restore'],
   healthy: ['start', 'join', 'remove-healthy', 'destroy', 'reconfigure', 'backup', 'upgrade'],
@@ -50,14 +45,14 @@ export const allowed: { readonly [verdict in Verdict]: readonly Operation[] } = 
   unknown: ['start'],
 }
 
-/** What a person does about a verdict that does not allow what is wanted. */
+/** Advice for the operator in each registry state. */
 export const recipes: { readonly [verdict in Verdict]: string } = {
   none: 'nothing is installed: install first',
   healthy: 'all is well',
   degraded:
-    'a member is not well: bring its host back, or let `runbook recover dtr-replica-loss` (its host answers) or dtr-node-loss (it does not) start it, or take it out and join it anew',
+    'a replica is unhealthy: bring its host back, or let `runbook recover dtr-replica-loss` (its host answers) or dtr-node-loss (it does not) start it, or take it out and join it anew',
   unwell:
-    'the database works, and most members call themselves ill: mend what they share (storage, UCP, clocks, network), and they get well; none is to be taken out for it. `runbook recover` names what fits',
+    'the database works, but most replicas are unhealthy: check what they share (storage, UCP, clocks, network) and do not remove any replica. `runbook recover` suggests a recipe',
   'no-login':
     'the database has its majority, but the UCP manager that checks logins does not answer: bring that manager back, or let `runbook recover dtr-login-loss` point the registry at another one; no replica needs a repair',
   lost: 'the majority is lost: bring nodes back (engine, network, disk); when they are gone for good, `runbook recover dtr-majority-loss`: emergency-repair from the best survivor, then join',
@@ -67,36 +62,35 @@ export const recipes: { readonly [verdict in Verdict]: string } = {
     'the registry does not say who its members are: see `runbook status`, check its hosts and the login',
 }
 
-/** The verdict over what was seen. Pure. */
-export function diagnose(census: Members): Diagnosis {
+export function diagnose(membership: Members): Diagnosis {
   const ids = (state: SeenMember['state']): readonly string[] =>
-    census.members.filter(one => one.state === state).map(one => one.id)
+    membership.members.filter(member => member.state === state).map(member => member.id)
   const parts = {
-    even: census.members.length > 0 && census.members.length % 2 === 0,
+    even: membership.members.length > 0 && membership.members.length % 2 === 0,
     ghosts: ids('ghost'),
-    strays: census.strays.map(one => one.id),
+    strays: membership.strays.map(stray => stray.id),
     failed: ids('failed'),
     stopped: ids('stopped'),
     half: ids('half'),
     healthy: ids('healthy'),
   }
-  return { verdict: verdictOf(census, parts.healthy.length), ...parts }
+  return { verdict: verdictOf(membership, parts.healthy.length), ...parts }
 }
 
-function verdictOf(census: Members, healthy: number): Verdict {
-  const { database, members, carried, kept, untold } = census
+function verdictOf(membership: Members, healthy: number): Verdict {
+  const { database, members, carried, kept, untold } = membership
   if (database === 'broken') return 'lost'
   if (database === 'no-login') return 'no-login'
   if (database === 'refused') return 'unknown'
   if (database === 'silent') {
-    if (carried.some(one => one.containers > 0)) return 'unknown'
+    if (carried.some(replica => replica.containers > 0)) return 'unknown'
     return kept.length === 0 ? 'none' : untold.length > 0 ? 'unknown' : 'lost'
   }
-  const ghosts = members.filter(one => one.state === 'ghost').length
-  return wordFor(members.length, healthy, ghosts, census.writes)
+  const ghosts = members.filter(member => member.state === 'ghost').length
+  return wordFor(members.length, healthy, ghosts, membership.writes)
 }
 
-/** The word for a number of members, of which some are healthy and some are ghosts. @param writes their database takes writes */
+/** Classifies the registry by its member counts. `writes` is true if the database accepts writes. */
 export function wordFor(members: number, healthy: number, ghosts: number, writes: boolean): Verdict {
   if (members === 0) return 'none'
   if (healthy < Math.floor(members / 2) + 1) return writes ? 'unwell' : 'lost'
@@ -104,13 +98,13 @@ export function wordFor(members: number, healthy: number, ghosts: number, writes
   return healthy === members ? 'healthy' : 'degraded'
 }
 
-/** Completes the sentence "the registry is …". */
+/** Returns the words that complete the sentence "the registry is …". */
 export function describeVerdict(verdict: Verdict): string {
-  const words: { readonly [verdict in Verdict]?: string } = {
+  const phrases: { readonly [verdict in Verdict]?: string } = {
     lost: 'without its majority',
     none: 'not installed',
     unknown: 'silent',
     'no-login': 'without logins',
   }
-  return words[verdict] ?? verdict
+  return phrases[verdict] ?? verdict
 }

@@ -11,30 +11,30 @@ import type { Recipe } from './recipe.ts'
 import { under } from './under.ts'
 import { notThis } from './verdicts.ts'
 
-/** The balancer is lost, what stands behind it is not. */
+/** Recovers a lost load balancer while its back ends still work. */
 export const balancerLoss: Recipe = {
   name: 'lb-loss',
   title: 'The load balancer is lost',
   when: 'A balancer of the playbook does not run, has another configuration, or has a member out of its pools.',
   ladder: [
     'another balancer host is there: clients go to it by its address or by DNS; name the lost one with `--without`',
-    'its host answers: packages where they are missing, the configuration from the playbook, tested by the balancer itself before it is taken, every member back in',
-    "it is somebody else's: the playbook's own add command for each member that its list lacks",
+    'if the host is reachable: install missing packages, validate and load the configuration from the playbook, and enable every member',
+    "if the load balancer is external: run the playbook's add command for each missing member",
     'its host is gone for good: put a new machine under its name and run this again',
   ],
   source: 'docker/docs ee/dtr/admin/configure/use-a-load-balancer.md',
   applies: ({ topology, facts, lost }) => {
     if (!topology.loadBalancer) return [notThis('lb-loss', 'the playbook has no balancer', ['loadBalancer'])]
-    const left = remaining(topology, lost)
-    const rows = status(left, facts)
-    // A member that the balancer itself finds down is lost behind it, and the balancer does what it is for.
-    if (rows.some(row => row.state === 'absent') || isShort(left, facts)) return []
+    const remainingTopology = remaining(topology, lost)
+    const rows = status(remainingTopology, facts)
+    // A back end that fails its health check is not a fault of the load balancer.
+    if (rows.some(row => row.state === 'absent') || isShort(remainingTopology, facts)) return []
     return [
       notThis(
         'lb-loss',
         rows.length > 0 && rows.every(row => row.state !== 'unknown')
-          ? 'every balancer runs and leaves out nobody but who does not answer it'
-          : 'no balancer tells',
+          ? 'every load balancer is running and excludes only back ends that fail their health checks'
+          : 'no load balancer reports its state',
         ['loadBalancer'],
       ),
     ]
@@ -53,16 +53,19 @@ export const balancerLoss: Recipe = {
     ),
 }
 
-/** True if a member is missing from a balancer or drained, and no unfinished change of the registry has drained it on purpose. */
+/** True if a back end is missing or drained, unless an unfinished registry change drained it on purpose. */
 function isShort(topology: Topology, facts: Facts): boolean {
   const spec = topology.loadBalancer
   if (isChangeUnfinished(topology, facts)) return false
   if (spec?.kind === 'external') return status(topology, facts).some(row => row.state === 'degraded')
   if (spec?.kind !== 'haproxy') return false
   return spec.hosts.some(host => {
-    const seen = answerTo(askHaproxy(host), facts)
+    const haproxyState = answerTo(askHaproxy(host), facts)
     const isOut = (pool: string, server: HostName): boolean =>
-      !['up', 'down'].includes(seen?.servers[pool]?.[server] ?? '')
-    return !!seen && pools(topology).some(({ name, servers }) => servers.some(one => isOut(name, one.host)))
+      !['up', 'down'].includes(haproxyState?.servers[pool]?.[server] ?? '')
+    return (
+      !!haproxyState &&
+      pools(topology).some(({ name, servers }) => servers.some(server => isOut(name, server.host)))
+    )
   })
 }

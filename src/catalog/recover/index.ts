@@ -15,7 +15,7 @@ import { storageLoss } from './storageLoss.ts'
 import { managersTotalLoss, openTotalLoss, registryTotalLoss, swarmTotalLoss } from './totalLoss.ts'
 import { managers, registry, withoutNewcomers } from './verdicts.ts'
 
-/** Every recipe there is, the smallest loss first. */
+/** All recovery recipes, ordered from the smallest loss to the largest. */
 export const recipes: readonly Recipe[] = [
   powerCut,
   balancerLoss,
@@ -40,31 +40,28 @@ export const recipes: readonly Recipe[] = [
   openTotalLoss,
 ]
 
-/** The recipe of that name; undefined when there is none. */
 export function recipeNamed(name: string): Recipe | undefined {
-  return recipes.find(one => one.name === name)
+  return recipes.find(recipe => recipe.name === name)
 }
 
-/** Those that a playbook may need: managers with UCP, managers without and the open registry have recipes of their own. */
+/** Returns the recipes that concern the products in this playbook. */
 export function recipesFor({ swarm, ucp, registry }: Topology): readonly Recipe[] {
-  const others = swarm ? 'ucp-' : 'swarm-'
+  const excludedPrefix = swarm ? 'ucp-' : 'swarm-'
   return recipes.filter(({ name }) => {
     if (name.startsWith('registry-')) return registry !== undefined
     if (registry && !swarm && !ucp) return name === 'lb-loss'
-    return !name.startsWith(others)
+    return !name.startsWith(excludedPrefix)
   })
 }
 
-/**
- * What the hosts point to: the recipes that nothing speaks against, without those whose work another one of them does too. A warning is no
- * objection. Hosts that say for certain that there is no cluster have lost no part of one, and who is yet to come is not lost.
- */
-export function fitting(scene: Scene): readonly Recipe[] {
-  const isBare = managers(scene) === 'absent' && (registry(scene)?.diagnosis.verdict ?? 'none') === 'none'
-  if (isBare && !isInstalled(scene)) return []
-  const known = { ...scene, topology: withoutNewMembers(withoutNewcomers(scene), scene.facts) }
-  const fit = recipesFor(scene.topology).filter(
-    one => one.restores !== true && one.applies(known).every(({ severity }) => severity !== 'error'),
+/** Returns the recipes that match the hosts' state, except those included in another matching recipe. */
+export function fitting(context: Scene): readonly Recipe[] {
+  const hasNoCluster =
+    managers(context) === 'absent' && (registry(context)?.diagnosis.verdict ?? 'none') === 'none'
+  if (hasNoCluster && !isInstalled(context)) return []
+  const known = { ...context, topology: withoutNewMembers(withoutNewcomers(context), context.facts) }
+  const matching = recipesFor(context.topology).filter(
+    recipe => recipe.restores !== true && recipe.applies(known).every(({ severity }) => severity !== 'error'),
   )
-  return fit.filter(one => !fit.some(other => other.includes?.includes(one.name)))
+  return matching.filter(recipe => !matching.some(other => other.includes?.includes(recipe.name)))
 }

@@ -13,7 +13,7 @@ import { notThis, otherSection } from './verdicts.ts'
 
 const ASKED: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
 
-/** But for one that the others do not list: whose swarm it holds, a person knows (RB0840). */
+/** Returns the locked managers, except those missing from the node list: they may belong to another swarm (RB0840). */
 function locked({ topology, facts, lost }: Scene): readonly HostName[] {
   const spec = swarmIn(topology)
   if (!spec) return []
@@ -26,7 +26,7 @@ function locked({ topology, facts, lost }: Scene): readonly HostName[] {
   )
 }
 
-/** All at once: without a majority the engine of the first would wait for the others. */
+/** Unlocks all managers in parallel, because the first one would otherwise wait for a quorum. */
 function unlockAll(lost: readonly HostName[]): Play {
   return ({ topology, facts, after }) =>
     locked({ topology, facts, lost }).map((host): Step => ({
@@ -46,7 +46,7 @@ function unlockAll(lost: readonly HostName[]): Play {
     }))
 }
 
-/** Managers whose engine was restarted while autolock is on. Nothing is lost. */
+/** Builds the recipe for managers that autolock has locked after a Docker restart. */
 function lockedIn(section: ReturnType<typeof sectionOf>): Recipe {
   const name = `${section}-locked` as const
   const recipe: Recipe = {
@@ -55,14 +55,14 @@ function lockedIn(section: ReturnType<typeof sectionOf>): Recipe {
     when: 'Autolock is on, and a manager waits for its key: its engine was restarted by hand or by itself, or all were, as by a power cut.',
     ladder: [
       'a manager is at work: it tells the key, and the others are unlocked with it',
-      `none is: the key comes from \`${section}.unlockKey\` of the playbook, or is asked at the terminal`,
+      `if no manager is running: the key comes from \`${section}.unlockKey\` of the playbook, or is asked at the terminal`,
       'nobody has the key: each backup set holds it (papers.tar); without one, the managers have to be given up (`--without`)',
     ],
     source: 'https://docs.docker.com/engine/swarm/swarm_manager_locking/',
-    applies: scene => {
-      const other = otherSection(scene, section, name)
-      return other.length > 0 || locked(scene).length > 0
-        ? other
+    applies: context => {
+      const mismatch = otherSection(context, section, name)
+      return mismatch.length > 0 || locked(context).length > 0
+        ? mismatch
         : [notThis(name, 'no manager says that it is locked', [section, 'managers'])]
     },
     products: lost =>

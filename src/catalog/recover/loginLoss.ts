@@ -17,15 +17,15 @@ export function loginPart(lost: readonly HostName[]): Part {
     ...(asks && { asks }),
     play: ({ topology, facts, after }) => {
       const wanted = wantedOf(remaining(topology, lost))
-      const making = wanted && makings(wanted, facts)
-      return making?.intent.census.database === 'no-login' ? [moveLogins(making, after)] : []
+      const context = wanted && makings(wanted, facts)
+      return context?.intent.census.database === 'no-login' ? [moveLogins(context, after)] : []
     },
   }
 }
 
 const name = 'dtr-login-loss'
 
-/** DTR's database works, and the manager that checks its logins does not. */
+/** Recovers DTR's logins when the UCP manager that verifies them is down. */
 export const loginLoss: Recipe = {
   name,
   title: 'The registry works, but the manager that checks its logins is away',
@@ -33,17 +33,18 @@ export const loginLoss: Recipe = {
   ladder: [
     'bring the manager back: logins work again at once, and nothing else is needed',
     'it stays away for now (`--without HOST`): `reconfigure` points the registry at a healthy manager; the absent one stays a manager and may return',
-    'it is gone for good: ucp-manager-loss does the same and strikes it off',
+    'if the manager is permanently lost: the recipe ucp-manager-loss moves the logins and removes the manager',
   ],
   source: 'docker/docs reference/dtr/2.7/cli/reconfigure.md',
   beyondApply: true,
-  applies: scene => {
-    const census = registry(scene)?.census
-    if (census?.database !== 'no-login') return [notThis(name, 'no replica fails at logins alone', ['dtr'])]
-    if (!['healthy', 'degraded'].includes(managers(scene)))
-      return [notThis(name, 'the managers have no leader, and they come first', ['ucp', 'managers'])]
-    const { failingManagers } = census
-    const startable = failingManagers.filter(host => engineIsDown(scene, host) === true)
+  applies: context => {
+    const membership = registry(context)?.census
+    if (membership?.database !== 'no-login')
+      return [notThis(name, 'no replica has a working database and failing logins', ['dtr'])]
+    if (!['healthy', 'degraded'].includes(managers(context)))
+      return [notThis(name, 'the managers have no leader and must be recovered first', ['ucp', 'managers'])]
+    const { failingManagers } = membership
+    const startable = failingManagers.filter(host => engineIsDown(context, host) === true)
     return startable.length > 0 && startable.length === failingManagers.length
       ? [notThis(name, `the engine of ${names(startable)} is off, and apply starts it`, ['ucp', 'managers'])]
       : []

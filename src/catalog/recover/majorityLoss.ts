@@ -23,29 +23,29 @@ import { engineIsDown, managers, names, notThis, registry } from './verdicts.ts'
 
 const path = ['dtr', 'replicas']
 
-/** The registry anew from one survivor: what others left is cleared and they join it, one at a time. Hosts that are given up stay out. */
+/** Plans an emergency repair from the best survivor, then rejoins the remaining replicas one at a time. */
 export function repairRegistry(lost: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
     const wanted = wantedOf(remaining(topology, lost))
     if (!wanted) return []
-    // Without any facts the plan is still the whole procedure: its secrets are looked for in it.
+    // A plan without facts is used to discover the required secrets, so it must contain every step.
     const survivor = facts.size === 0 ? wanted.dtr.replicas[0] : survivors(wanted, facts)[0]?.replica
     if (!survivor) return []
-    const made = makings(wanted, facts, survivor)
+    const context = makings(wanted, facts, survivor)
     const steps: Step[] = []
     const needs = () => {
       const last = steps.at(-1)
       return last ? [last.id] : after
     }
     for (const host of usedHosts(wanted.topology).sort())
-      if (answerTo(askHelper({ host }), facts)?.left) steps.push(clear(made, { host }, needs()))
-    steps.push(repair(made, needs()))
-    for (const replica of made.others) steps.push(join(made, replica, needs(), false, true))
-    return [...steps, whole(made, needs())]
+      if (answerTo(askHelper({ host }), facts)?.left) steps.push(clear(context, { host }, needs()))
+    steps.push(repair(context, needs()))
+    for (const replica of context.others) steps.push(join(context, replica, needs(), false, true))
+    return [...steps, whole(context, needs())]
   }
 }
 
-/** What the repair of the registry is planned from. */
+/** Returns DTR's role in a recovery: the repair steps and the facts and checks that they need. */
 export function registryPart(lost: readonly HostName[]): Part {
   return {
     of: 'dtr',
@@ -56,13 +56,13 @@ export function registryPart(lost: readonly HostName[]): Part {
       const { replicas } = wanted.dtr
       return [
         ...registryAsks(wanted.topology),
-        ...replicas.flatMap(one => [askData(one), askWorks(wanted, one)]),
+        ...replicas.flatMap(replica => [askData(replica), askWorks(wanted, replica)]),
         ...wanted.ucp.managers.map(host => askPing(wanted.ucp, host)),
       ]
     },
     quorums: (topology, facts) => {
-      const bare = remaining(topology, lost)
-      return wantedOf(bare) ? dtr.quorums(bare, facts) : []
+      const remainingTopology = remaining(topology, lost)
+      return wantedOf(remainingTopology) ? dtr.quorums(remainingTopology, facts) : []
     },
     findings: (topology, facts) =>
       registryFindings(remaining(topology, lost), facts).filter(({ code }) =>
@@ -71,33 +71,33 @@ export function registryPart(lost: readonly HostName[]): Part {
   }
 }
 
-/** Replicas on hosts that answer, not at work, that could be started; with them at work there would be a majority. */
-function couldBeStarted(scene: Scene): readonly HostName[] {
-  const wanted = wantedOf(remaining(scene.topology, scene.lost))
-  const { topology, facts } = scene
+/** Returns the hosts of stopped replicas if starting them would restore the quorum; otherwise an empty list. */
+function couldBeStarted(context: Scene): readonly HostName[] {
+  const wanted = wantedOf(remaining(context.topology, context.lost))
+  const { topology, facts } = context
   if (!wanted) return []
-  const of = topology.dtr?.replicas.length ?? 0
-  const running = wanted.dtr.replicas.filter(one => stateOf(one, facts) === 'running')
+  const replicaCount = topology.dtr?.replicas.length ?? 0
+  const running = wanted.dtr.replicas.filter(replica => stateOf(replica, facts) === 'running')
   const startable = wanted.dtr.replicas.filter(
-    one => stateOf(one, facts) === 'stopped' || engineIsDown(scene, one.host) === true,
+    replica => stateOf(replica, facts) === 'stopped' || engineIsDown(context, replica.host) === true,
   )
-  return startable.length > 0 && running.length + startable.length >= Math.floor(of / 2) + 1
+  return startable.length > 0 && running.length + startable.length >= Math.floor(replicaCount / 2) + 1
     ? startable.map(({ host }) => host)
     : []
 }
 
-/** Why the registry is not to be repaired from a survivor; also what is to be known before it is. */
-export function unfitForRepair(scene: Scene, recipe: Recipe['name']): readonly Finding[] {
-  const { topology, facts, lost } = scene
+/** Returns the errors that forbid an emergency repair, and the warnings about its risks. */
+export function unfitForRepair(context: Scene, recipe: Recipe['name']): readonly Finding[] {
+  const { topology, facts, lost } = context
   const wanted = wantedOf(remaining(topology, lost))
-  const seen = registry(scene)
-  if (!wanted || !seen)
+  const assessment = registry(context)
+  if (!wanted || !assessment)
     return topology.dtr
       ? [find('RB0864', path, 'no host of a replica is left', 'dtr-total-loss restores a backup')]
       : [notThis(recipe, 'the playbook has no registry', ['dtr'])]
-  const told = wanted.dtr.replicas.map(one => answerTo(askCluster(wanted, one), facts))
-  const refused = told.map(one => one?.code).find(code => code === 401 || code === 403)
-  const { verdict } = seen.diagnosis
+  const responses = wanted.dtr.replicas.map(replica => answerTo(askCluster(wanted, replica), facts))
+  const refused = responses.map(response => response?.code).find(code => code === 401 || code === 403)
+  const { verdict } = assessment.diagnosis
   const candidates = survivors(wanted, facts)
   if (refused !== undefined)
     return [notThis(recipe, `the registry answers ${refused} to its administrator`, path)]
@@ -105,7 +105,9 @@ export function unfitForRepair(scene: Scene, recipe: Recipe['name']): readonly F
     return [notThis(recipe, 'no host that answers carries a part of a registry', path)]
   if (verdict === 'healthy' || verdict === 'degraded' || verdict === 'ghost')
     return [notThis(recipe, `the registry has its majority and is ${verdict}`, path)]
-  const connected = wanted.dtr.replicas.filter(one => answerTo(askReplicaPing(one), facts)?.database === true)
+  const connected = wanted.dtr.replicas.filter(
+    replica => answerTo(askReplicaPing(replica), facts)?.database === true,
+  )
   if (verdict === 'no-login')
     return [
       notThis(
@@ -114,11 +116,11 @@ export function unfitForRepair(scene: Scene, recipe: Recipe['name']): readonly F
         path,
       ),
     ]
-  if (connected.length > 0 || told.some(one => one?.writable))
+  if (connected.length > 0 || responses.some(response => response?.writable))
     return [
       notThis(
         recipe,
-        'its database takes writes, so its members are there: see what else makes them unwell',
+        'the database accepts writes, so it has its majority: look for another cause of the unhealthy replicas',
         path,
       ),
     ]
@@ -131,8 +133,8 @@ export function unfitForRepair(scene: Scene, recipe: Recipe['name']): readonly F
         'bring one back with its disk; else dtr-total-loss restores a backup',
       ),
     ]
-  const startable = couldBeStarted(scene)
-  const gone = lost.filter(host => topology.dtr?.replicas.some(one => one.host === host))
+  const startable = couldBeStarted(context)
+  const gone = lost.filter(host => topology.dtr?.replicas.some(replica => replica.host === host))
   return [
     ...(startable.length > 0
       ? [
@@ -140,7 +142,7 @@ export function unfitForRepair(scene: Scene, recipe: Recipe['name']): readonly F
             'RB0863',
             path,
             `replicas on ${names(startable)} could be started, and with them the registry would have its majority`,
-            'runbook apply FILE starts them; hosts that are gone for good are named with --without',
+            'run `runbook apply FILE` to start them; pass permanently lost hosts with --without',
           ),
         ]
       : []),
@@ -150,7 +152,7 @@ export function unfitForRepair(scene: Scene, recipe: Recipe['name']): readonly F
             'RB0867',
             path,
             `${names(candidates.map(({ replica }) => replica.host))} hold the database, and which of them is newest could not be told: ${candidates[0]?.replica.host ?? ''} is kept`,
-            'see the newest file below /var/lib/docker/volumes/dtr-rethink-ID/_data but log_file and metadata; --without HOST keeps a host from being chosen',
+            'compare the newest files in /var/lib/docker/volumes/dtr-rethink-ID/_data, ignoring log_file and metadata; exclude a host with --without HOST',
           ),
         ]
       : []),
@@ -159,15 +161,15 @@ export function unfitForRepair(scene: Scene, recipe: Recipe['name']): readonly F
           find(
             'RB0865',
             path,
-            `${names(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'} with what is there of the registry`,
-            'keep the engine off; runbook recover site-rejoin clears and joins one after another',
+            `${names(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'} with the old registry data`,
+            'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time',
           ),
         ]
       : []),
   ]
 }
 
-/** More than half of the registry's members are lost, one at least is not. */
+/** Recovers a registry that has lost its quorum while at least one replica still has the data. */
 export const majorityLoss: Recipe = {
   name: 'dtr-majority-loss',
   title: 'The registry has lost its majority, a survivor holds its data',
@@ -176,14 +178,14 @@ export const majorityLoss: Recipe = {
     'bring nodes back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',
     'keep the survivor with the newest data: when its database files were last written decides; equal to the minute, one that runs, then the order of the playbook',
     'emergency-repair on it, once it has said again that the registry does not work: all other members are dropped, their volumes stay',
-    'what they left on hosts that answer is cleared as each joins anew, one at a time; hosts that are gone (`--without`) stay out',
+    'the dropped replicas are wiped and joined again one at a time, except on lost hosts (`--without`)',
     'the repair fails: name its host with `--without`, which keeps the next best survivor',
     'no survivor is left: dtr-total-loss restores a backup',
   ],
   source:
     'docker/docs ee/dtr/admin/disaster-recovery/repair-a-cluster.md, reference/dtr/2.7/cli/emergency-repair.md; which data is newest when no member can report: inferred',
-  applies: scene => {
-    const state = managers(scene)
+  applies: context => {
+    const state = managers(context)
     if (state === 'lost' || state === 'absent')
       return [
         notThis(
@@ -192,7 +194,7 @@ export const majorityLoss: Recipe = {
           ['ucp', 'managers'],
         ),
       ]
-    return unfitForRepair(scene, 'dtr-majority-loss')
+    return unfitForRepair(context, 'dtr-majority-loss')
   },
   products: lost =>
     under(

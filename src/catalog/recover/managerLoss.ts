@@ -8,7 +8,7 @@ import { under } from './under.ts'
 import { struckManagers } from './siteRejoin.ts'
 import { lostManagers, managers, names, notThis, otherSection } from './verdicts.ts'
 
-/** A manager is lost, and the others have their majority. */
+/** Builds the recipe for a lost manager while the other managers still have a quorum. */
 function lostIn(section: ReturnType<typeof sectionOf>): Recipe {
   const name = `${section}-manager-loss` as const
   const path = [section, 'managers']
@@ -18,33 +18,35 @@ function lostIn(section: ReturnType<typeof sectionOf>): Recipe {
     title: `A manager${isUcp ? '' : ' of a swarm without UCP'} is lost, the others have their majority`,
     when: 'The managers have a leader, and one of the playbook is not reachable for them or not among them.',
     ladder: [
-      'its engine has stopped and its host answers: start it; it comes back as what it was',
-      'it is gone (`--without HOST`): demote it, so that it counts no more, then strike it off the list',
+      'if the host is reachable and Docker is stopped: start Docker, and the manager resumes its role',
+      'if the manager is lost (`--without HOST`): demote it, then remove it from the node list',
       `a new machine stands under its name: the same, then engine, join as a manager, and wait until ${isUcp ? 'its controller answers with 200' : 'the others reach it'}`,
       `there is no leader any more: ${section}-quorum-loss`,
     ],
     source: `docker/docs engine/swarm/admin_guide.md${isUcp ? ', ee/ucp/admin/configure/scale-your-cluster.md' : ''}`,
-    applies: scene => {
-      const other = otherSection(scene, section, name)
-      if (other.length > 0) return other
-      const state = managers(scene)
+    applies: context => {
+      const mismatch = otherSection(context, section, name)
+      if (mismatch.length > 0) return mismatch
+      const state = managers(context)
       if (state === 'lost')
         return [notThis(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)]
       if (state === 'absent' || state === 'unknown')
-        return [notThis(name, state === 'absent' ? 'there is no swarm' : 'no manager tells', path)]
-      const struck = struckManagers(scene).filter(
-        host => swarmSays(scene.facts, host, 'state') !== 'inactive',
+        return [
+          notThis(name, state === 'absent' ? 'there is no swarm' : 'no manager reports its state', path),
+        ]
+      const removed = struckManagers(context).filter(
+        host => swarmSays(context.facts, host, 'state') !== 'inactive',
       )
-      if (struck.length > 0)
+      if (removed.length > 0)
         return [
           notThis(
             name,
-            `${names(struck)} ${struck.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`,
+            `${names(removed)} ${removed.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`,
             path,
           ),
         ]
-      if (lostManagers(scene).length > 0) return []
-      const halted = haltedNodes(scene.topology, scene.facts)
+      if (lostManagers(context).length > 0) return []
+      const halted = haltedNodes(context.topology, context.facts)
       return halted.length > 0 ? halted : [notThis(name, 'every manager is there and reachable', path)]
     },
     products: lost =>

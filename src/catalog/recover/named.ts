@@ -8,24 +8,21 @@ import type { Part } from './under.ts'
 import { asItRuns, remaining, restricted } from './narrow.ts'
 import { askNodes } from '../docker/swarmFacts.ts'
 
-/** Findings about what a recovery leaves alone: upgrades, settings, and members that left the playbook without being asked for. */
+/** Finding codes that a recovery ignores: upgrades, settings and members missing from the playbook. */
 const LEFT_ALONE = [
   ...['RB0822', 'RB0823', 'RB0824', 'RB0830', 'RB0831', 'RB0832', 'RB0833', 'RB0841', 'RB0846', 'RB0849'],
   ...['RB0851', 'RB0855', 'RB0858', 'RB0880', 'RB0881', 'RB0882', 'RB0883', 'RB0886', 'RB0887', 'RB0889'],
-  // A node that is locked, in error or on its way back stays as it is, and must not keep a registry from being repaired.
+  // A locked, failed or reconnecting node must not block a registry repair.
   ...['RB0810', 'RB0811', 'RB0812'],
-  // Recipes judge stopped engines themselves (RB0863), and some must leave them off.
+  // Recipes check for stopped Docker Engines themselves (RB0863), and some must leave them stopped.
   ...['RB1101', 'RB1102'],
-  // Who has long shared the storage goes on so; a host without a marker there is still refused by the step that writes one.
+  // Findings about storage and settings. The step that writes the storage marker still refuses unknown hosts.
   ...['RB0826', 'RB0829', 'RB0872', 'RB0879', 'RB0898', 'RB0899'],
-  // A member that is given up is no former member.
+  // A lost member must not be reported as a former member.
   'RB1054',
 ]
 
-/**
- * What the managers say of their nodes, with those that are given up as down: for a quarter of a minute after a host has died they still
- * call it ready, and a node that is ready would be asked to leave in order.
- */
+/** Marks lost hosts as down in the node lists. Swarm still reports a dead node as ready for about 15 seconds. */
 function givenUp(facts: Facts, lost: readonly HostName[]): Facts {
   if (lost.length === 0) return facts
   return new Map(
@@ -38,35 +35,36 @@ function givenUp(facts: Facts, lost: readonly HostName[]): Facts {
   )
 }
 
-/** What `apply` does of these kinds, and nothing else, on what remains without the lost hosts: a recipe that apply's own plan holds. */
+/** Reuses the steps of `runbook apply`, limited to the given step kinds and to the hosts that are not lost. */
 export function asApplyDoes(
   kinds: { readonly [product: string]: readonly string[] },
   lost: readonly HostName[],
   narrow: (topology: Topology, facts: Facts) => Topology = topology => topology,
 ): readonly Part[] {
-  const bare = (topology: Topology): Topology => remaining(topology, lost)
-  const seen = (topology: Topology, facts: Facts): Topology => narrow(asItRuns(bare(topology), facts), facts)
+  const withoutLost = (topology: Topology): Topology => remaining(topology, lost)
+  const effectiveTopology = (topology: Topology, facts: Facts): Topology =>
+    narrow(asItRuns(withoutLost(topology), facts), facts)
   return products.flatMap((product): readonly Part[] => {
-    const taken = kinds[product.name]
-    if (!taken) return []
-    const wants = (topology: Topology): boolean => product.wanted(topology)
-    // An engine that is behind is started and not upgraded.
+    const allowedKinds = kinds[product.name]
+    if (!allowedKinds) return []
+    const isWanted = (topology: Topology): boolean => product.wanted(topology)
+    // Prefer the 'present' play, which starts an outdated Docker Engine without upgrading it.
     const play = product.plays['present'] ?? product.plays.converge
     return [
       {
         of: product.name,
-        asks: topology => (wants(bare(topology)) ? product.asks(bare(topology)) : []),
+        asks: topology => (isWanted(withoutLost(topology)) ? product.asks(withoutLost(topology)) : []),
         play: context => {
-          const topology = seen(context.topology, context.facts)
+          const topology = effectiveTopology(context.topology, context.facts)
           const facts = givenUp(context.facts, lost)
-          return wants(topology) ? restricted(play({ ...context, topology, facts }), taken) : []
+          return isWanted(topology) ? restricted(play({ ...context, topology, facts }), allowedKinds) : []
         },
         quorums: (topology, facts) =>
-          wants(bare(topology)) ? product.quorums(seen(topology, facts), facts) : [],
+          isWanted(withoutLost(topology)) ? product.quorums(effectiveTopology(topology, facts), facts) : [],
         findings: (topology, facts): readonly Finding[] =>
-          wants(bare(topology))
+          isWanted(withoutLost(topology))
             ? product
-                .findings(seen(topology, facts), givenUp(facts, lost))
+                .findings(effectiveTopology(topology, facts), givenUp(facts, lost))
                 .filter(({ code }) => !LEFT_ALONE.includes(code))
             : [],
       },
@@ -74,13 +72,13 @@ export function asApplyDoes(
   })
 }
 
-/** Kinds that bring a host of a cluster from nothing to where it can join. */
+/** Step kinds that prepare a bare host for joining the cluster. */
 export const hostKinds = {
   os: [],
   docker: ['docker.install', 'docker.start'],
   images: ['images.pull', 'images.load'],
 } as const
-/** Kinds that bring a registry back to its members. */
+/** Step kinds that restore the registry's membership. */
 export const registryKinds = [
   'dtr.clear',
   'dtr.start',

@@ -6,34 +6,35 @@ import { founder } from '../ucp/cluster.ts'
 import { atVersion } from '../ucp/hops.ts'
 import { versionOn } from '../ucp/facts.ts'
 
-/**
- * The playbook without the hosts that were given up: what they carried is named as absent, so that the others let go of it. What is
- * left may be even, or one: a recovery goes through states that no playbook should declare.
- */
+/** Removes the lost hosts from the topology and lists their nodes and replicas as absent. */
 export function remaining(topology: Topology, lost: readonly HostName[]): Topology {
   if (lost.length === 0) return topology
-  const stays = (host: HostName): boolean => !lost.includes(host)
+  const isRemaining = (host: HostName): boolean => !lost.includes(host)
   const { ucp, swarm, dtr, registry, loadBalancer, absent } = topology
   const { managers = [], workers = [] } = swarmIn(topology) ?? {}
   const nodes = [...managers, ...workers]
-  const replicas = dtr?.replicas.filter(({ host }) => stays(host)) ?? []
-  const members = registry?.hosts.filter(stays) ?? []
+  const replicas = dtr?.replicas.filter(({ host }) => isRemaining(host)) ?? []
+  const members = registry?.hosts.filter(isRemaining) ?? []
   return {
     ...withoutProducts(topology),
-    hosts: Object.fromEntries(Object.entries(topology.hosts).filter(([host]) => stays(host))),
-    docker: { ...topology.docker, hosts: topology.docker.hosts.filter(stays) },
+    hosts: Object.fromEntries(Object.entries(topology.hosts).filter(([host]) => isRemaining(host))),
+    docker: { ...topology.docker, hosts: topology.docker.hosts.filter(isRemaining) },
     absent: {
-      nodes: unique([...(absent?.nodes ?? []), ...nodes.filter(host => !stays(host))]),
+      nodes: unique([...(absent?.nodes ?? []), ...nodes.filter(host => !isRemaining(host))]),
       replicas: unique([
         ...(absent?.replicas ?? []),
-        ...(dtr?.replicas ?? []).filter(({ host }) => !stays(host)).map(({ id }) => id),
+        ...(dtr?.replicas ?? []).filter(({ host }) => !isRemaining(host)).map(({ id }) => id),
       ]),
     },
     ...(ucp && {
-      ucp: { ...ucp, managers: ucp.managers.filter(stays), workers: ucp.workers.filter(stays) },
+      ucp: { ...ucp, managers: ucp.managers.filter(isRemaining), workers: ucp.workers.filter(isRemaining) },
     }),
     ...(swarm && {
-      swarm: { ...swarm, managers: swarm.managers.filter(stays), workers: swarm.workers.filter(stays) },
+      swarm: {
+        ...swarm,
+        managers: swarm.managers.filter(isRemaining),
+        workers: swarm.workers.filter(isRemaining),
+      },
     }),
     ...(dtr && replicas.length > 0 && { dtr: { ...dtr, replicas } }),
     ...(registry && members.length > 0 && { registry: { ...registry, hosts: members } }),
@@ -41,7 +42,7 @@ export function remaining(topology: Topology, lost: readonly HostName[]): Topolo
       loadBalancer:
         loadBalancer.kind === 'external'
           ? loadBalancer
-          : { ...loadBalancer, hosts: loadBalancer.hosts.filter(stays) },
+          : { ...loadBalancer, hosts: loadBalancer.hosts.filter(isRemaining) },
     }),
   }
 }
@@ -52,7 +53,7 @@ function withoutProducts(topology: Topology): Topology {
   return rest
 }
 
-/** The playbook in the version of UCP that runs: a recovery upgrades nothing, and who comes back gets what the others have. */
+/** Sets the topology's UCP version to the running version, because a recovery never upgrades. */
 export function asItRuns(topology: Topology, facts: Facts): Topology {
   const { ucp } = topology
   if (!ucp) return topology
@@ -60,17 +61,16 @@ export function asItRuns(topology: Topology, facts: Facts): Topology {
   return typeof version === 'string' ? { ...topology, ucp: atVersion(ucp, version) } : topology
 }
 
-/** The steps of these kinds. */
 export function restricted(steps: readonly Step[], kinds: readonly string[]): readonly Step[] {
   return chosen(steps, ({ kind }) => kinds.includes(kind))
 }
 
-/** Some of the steps. What waited for one that is not taken waits for what that one would have waited for. */
-export function chosen(steps: readonly Step[], isTaken: (step: Step) => boolean): readonly Step[] {
+/** Filters steps. A step that depended on a dropped step inherits that step's dependencies. */
+export function chosen(steps: readonly Step[], shouldKeep: (step: Step) => boolean): readonly Step[] {
   const dropped = new Map<StepId, readonly StepId[]>()
   return steps.flatMap(step => {
     const needs = unique(step.needs.flatMap(need => dropped.get(need) ?? [need]))
-    if (isTaken(step)) return [{ ...step, needs }]
+    if (shouldKeep(step)) return [{ ...step, needs }]
     dropped.set(step.id, needs)
     return []
   })

@@ -16,60 +16,60 @@ import { names, notThis } from './verdicts.ts'
 const path = ['registry', 'hosts']
 const SOURCE = 'distribution.github.io/distribution/about/deploying'
 
-/** Members of the open registry by how they are. Each can do everything, so none has a majority to lose. */
+/** Hosts of the open-source registry, grouped by state. The members are independent, so there is no quorum. */
 interface Members {
-  /** Nothing of the registry is on the host. */
+  /** Hosts on which the registry is not installed. */
   readonly bare: readonly HostName[]
-  /** It is there, and nothing answers. */
+  /** Hosts on which the registry is installed but does not respond. */
   readonly silent: readonly HostName[]
-  /** It answers that it does not reach its storage, or its host was refused there. */
+  /** Hosts that cannot access the storage. */
   readonly cutOff: readonly HostName[]
   readonly untold: readonly HostName[]
   readonly all: readonly HostName[]
 }
 
-/** Undefined: the playbook has no open registry, or all of its hosts are given up. */
+/** Groups the registry's hosts by state. Returns undefined if the playbook has no registry host left. */
 function membersOf({ topology, facts, lost }: Scene): Members | undefined {
-  const left = remaining(topology, lost)
-  const { registry } = left
+  const remainingTopology = remaining(topology, lost)
+  const { registry } = remainingTopology
   if (!registry) return undefined
-  const refused = storageStatus(left, facts).filter(({ state }) => state === 'degraded')
-  const seen = registry.hosts.map(host => ({ host, is: answerTo(askMember(registry, host), facts) }))
-  const moving = rolloutOrder(left, registry, facts).flatMap(({ host, oldEndpoint }) =>
+  const refused = storageStatus(remainingTopology, facts).filter(({ state }) => state === 'degraded')
+  const answers = registry.hosts.map(host => ({ host, is: answerTo(askMember(registry, host), facts) }))
+  const moving = rolloutOrder(remainingTopology, registry, facts).flatMap(({ host, oldEndpoint }) =>
     oldEndpoint ? [host] : [],
   )
-  const those = (are: (one: (typeof seen)[number]) => boolean): readonly HostName[] =>
-    seen.filter(are).map(({ host }) => host)
+  const hostsWhere = (predicate: (entry: (typeof answers)[number]) => boolean): readonly HostName[] =>
+    answers.filter(predicate).map(({ host }) => host)
   return {
-    bare: those(({ is }) => is === null),
-    silent: those(({ host, is }) => is?.code === 0 && !moving.includes(host)),
-    cutOff: those(
-      ({ host, is }) => !!is && ((!is.serves && is.code !== 0) || refused.some(one => one.host === host)),
+    bare: hostsWhere(({ is }) => is === null),
+    silent: hostsWhere(({ host, is }) => is?.code === 0 && !moving.includes(host)),
+    cutOff: hostsWhere(
+      ({ host, is }) => !!is && ((!is.serves && is.code !== 0) || refused.some(entry => entry.host === host)),
     ),
-    untold: those(({ is }) => is === undefined),
+    untold: hostsWhere(({ is }) => is === undefined),
     all: registry.hosts,
   }
 }
 
-/** Some host carries a member, as far as the hosts tell. */
-export function isInstalled(scene: Scene): boolean {
-  const members = membersOf(scene)
+/** True unless the registry is known to be missing from every host. */
+export function isInstalled(context: Scene): boolean {
+  const members = membersOf(context)
   return members !== undefined && members.bare.length < members.all.length
 }
 
-/** Who has written into the storage, as each host sees it: that tells a member that is lost from one that is new. */
+/** Returns the queries for the storage's marker files, which distinguish a lost member from a new one. */
 function asksMarks(topology: Topology) {
   const target = directTarget(topology.storage)
   return target ? replicaHosts(topology).map(host => marksRef(topology, target, host)) : []
 }
 
-/** The playbook without members that it adds: their hosts are bare, and have never stored anything for this registry. */
+/** Removes new members from the topology: hosts without the registry and without a marker in the storage. */
 export function withoutNewMembers(topology: Topology, facts: Facts): Topology {
   const { registry } = topology
   if (!registry) return topology
-  const marks = asksMarks(topology).flatMap(ask => {
-    const seen = answerTo(ask, facts)
-    return seen && 'marks' in seen ? Object.keys(objectOf(seen.marks)) : []
+  const marks = asksMarks(topology).flatMap(query => {
+    const answers = answerTo(query, facts)
+    return answers && 'marks' in answers ? Object.keys(objectOf(answers.marks)) : []
   })
   const isNew = (host: HostName): boolean =>
     answerTo(askMember(registry, host), facts) === null && !marks.includes(host)
@@ -79,17 +79,17 @@ export function withoutNewMembers(topology: Topology, facts: Facts): Topology {
 function withoutRegistry({ topology }: Scene, recipe: RecipeName) {
   return notThis(
     recipe,
-    topology.registry ? 'none of its hosts is left' : "the playbook has no 'registry'",
+    topology.registry ? 'all hosts of the registry were declared lost' : "the playbook has no 'registry'",
     path,
   )
 }
 
-/** What `apply` does of these kinds, for members that are not well. Whatever else the playbook changes is left to `apply`. */
+/** Reuses the given step kinds of `runbook apply`, limited to the members that need a repair. */
 function forUnwell(
   kinds: { readonly storage: readonly string[]; readonly registry: readonly string[] },
   lost: readonly HostName[],
 ): readonly Part[] {
-  // A registry in containers needs an engine.
+  // Include the host setup steps, because a registry in containers needs Docker Engine.
   const all = asApplyDoes({ ...hostKinds, ...kinds, loadBalancer: [] }, lost)
   return all.map(part => ({
     ...part,
@@ -101,7 +101,7 @@ function forUnwell(
       const { topology, facts } = context
       const members = membersOf({ topology, facts, lost })
       const steps = part.play(context)
-      // Without any facts the plan is still the whole procedure.
+      // A plan without facts must contain every step.
       if (part.of !== 'registry' || !members || facts.size === 0) return steps
       const unwell = [...members.bare, ...members.silent, ...members.cutOff]
       const needed = [...unwell, ...sidelinedMembers(remaining(topology, lost), facts)]
@@ -110,7 +110,7 @@ function forUnwell(
   }))
 }
 
-/** Members that get no clients now, or would lose them to a repaired member that has the playbook's new secret, scheme or storage. */
+/** Returns members that are drained, or whose secret, scheme or storage would conflict with a repaired member. */
 function sidelinedMembers(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry } = topology
   if (!registry) return []
@@ -119,23 +119,23 @@ function sidelinedMembers(topology: Topology, facts: Facts): readonly HostName[]
     .map(member => member.host)
 }
 
-/** A member does not serve, and the storage is there. */
+/** Recovers a registry member that is down while the storage works. */
 export const memberLoss: Recipe = {
   name: 'registry-member-loss',
   title: 'A member of the open registry is lost',
   when: 'The registry does not answer on a host, or is not installed there any more. The others serve the same images.',
   ladder: [
-    'nothing is urgent: the others serve on, and the balancer leaves out who does not answer',
-    'its host answers: its files, its start, and the proof that it writes and sees what the others do; only then the balancer sends clients to it',
-    'a new machine stands under its name: the same, with mount and package before',
+    'this is not urgent: the other members keep serving, and the load balancer skips members that are down',
+    'if the host is reachable: restore the files, start the member and verify its storage access, then enable it in the load balancer',
+    'if a new machine has the same name: mount the storage and install the package first, then continue as above',
     'its host is gone for good: put a new machine under its name and run this again, or take it out of the playbook and apply that',
     'members answer, and do not reach their storage: registry-storage-loss',
   ],
   source: SOURCE,
-  applies: scene => {
+  applies: context => {
     const { name } = memberLoss
-    const members = membersOf(scene)
-    if (!members) return [withoutRegistry(scene, name)]
+    const members = membersOf(context)
+    if (!members) return [withoutRegistry(context, name)]
     const { bare, silent, cutOff, untold, all } = members
     if (cutOff.length > 0)
       return [notThis(name, `${names(cutOff)} cannot use the storage: that is registry-storage-loss`, path)]
@@ -164,28 +164,28 @@ export const memberLoss: Recipe = {
     ),
 }
 
-/** Members run and do not reach their images. */
+/** Recovers registry members that run but cannot access their storage. */
 export const openStorageLoss: Recipe = {
   name: 'registry-storage-loss',
-  title: 'The storage of the open registry is lost, cut off or not to be written',
+  title: 'The storage of the open registry is lost, unreachable or not writable',
   when: 'Members answer that they do not reach their storage, or hosts that look into it are refused.',
   ladder: [
-    'mend the storage itself: server, export, mount, firewall, space, keys; nothing of the registry is to be changed for that',
+    'repair the storage (server, export, mount, firewall, free space, keys); the registry itself needs no change',
     'each host writes its marker and sees those of all others again: until then the recipe stops here and says what each host was told',
     'members that do not get well by themselves are restarted, one after another, and prove that they write and see what the others do',
     'its content is gone: the images of a backup set (`runbook restore`)',
   ],
   source: SOURCE,
   beyondApply: true,
-  applies: scene => {
+  applies: context => {
     const { name } = openStorageLoss
-    const members = membersOf(scene)
-    if (!members) return [withoutRegistry(scene, name)]
-    if (scene.topology.storage.kind === 'local')
+    const members = membersOf(context)
+    if (!members) return [withoutRegistry(context, name)]
+    if (context.topology.storage.kind === 'local')
       return [notThis(name, 'the images are on the disk of the only member', ['storage'])]
     return members.cutOff.length > 0
       ? []
-      : [notThis(name, `${names(members.all)} do not say that their storage is away`, ['storage'])]
+      : [notThis(name, `${names(members.all)} report no storage failure`, ['storage'])]
   },
   products: lost =>
     under(

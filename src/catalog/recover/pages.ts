@@ -1,7 +1,7 @@
 import { finder } from '../../plan/finder.ts'
 import type { RulePage } from '../../plan/finding.ts'
 
-/** Pages of what recipes have to say. */
+/** Help pages that `runbook explain` shows for recovery findings. */
 export const recoverPages: readonly RulePage[] = [
   {
     code: 'RB0862',
@@ -14,7 +14,7 @@ export const recoverPages: readonly RulePage[] = [
   {
     code: 'RB0863',
     severity: 'error',
-    title: 'What is lost could still be brought back',
+    title: 'Stopped members could be started instead of running this recovery',
     why: 'Some members are on hosts that answer and could be started. Bringing a majority back that way loses nothing and changes no membership. The recipe would lose whatever only those members hold, and that cannot be undone.',
     fix: '`runbook apply FILE` starts what can be started. If you tried that and it failed, accept this finding and say so. Name hosts that are gone with `--without`.',
     acceptable: true,
@@ -55,5 +55,5 @@ export const recoverPages: readonly RulePage[] = [
   },
 ]
 
-/** A finding of a recipe, with the severity that its page says. */
+/** Creates a recovery finding with the severity from its explain page. */
 export const find = finder(recoverPages)

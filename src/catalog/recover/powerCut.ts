@@ -21,15 +21,15 @@ import { engineIsDown, notThis, registry } from './verdicts.ts'
 
 const WAIT_SECONDS = 600
 
-/** Starts the engines and waits for the managers. Nothing is installed or joined. */
+/** Starts the Docker Engines and waits for the managers. Nothing is installed or joined. */
 function startEngines(lost: readonly HostName[]): Play {
-  return ({ topology: whole, facts, after }) => {
-    const topology = remaining(whole, lost)
+  return ({ topology: fullTopology, facts, after }) => {
+    const topology = remaining(fullTopology, lost)
     const sleepers = findNeededSleepers(topology, facts)
     const isOff = (host: HostName): boolean => engineIsDown({ topology, facts, lost }, host) === true
-    // A start step asks what its engine keeps on disk, so it is planned until that is known.
+    // The start step triggers the query for the engine's on-disk state, so keep the step until that fact is known.
     const isNeeded = (host: HostName): boolean =>
-      sleepers.some(one => one.host === host) || (isOff(host) && !facts.has(factKey(askAsleep(host))))
+      sleepers.some(engine => engine.host === host) || (isOff(host) && !facts.has(factKey(askAsleep(host))))
     const hosts = [...new Set([...topology.docker.hosts, ...sleepers.map(({ host }) => host)])]
     const starts = present({
       topology: { ...topology, docker: { ...topology.docker, hosts } },
@@ -45,35 +45,36 @@ function startEngines(lost: readonly HostName[]): Play {
       ...(ucp && 'ucp-controller' in containers ? [isHealthy(ucp, host)] : []),
     ])
     const [first] = managers
-    if (!first || !canElectLeader(whole, lost)) return starts
+    if (!first || !canElectLeader(fullTopology, lost)) return starts
     const needs = starts.map(({ id }) => id)
     return [...starts, waitStep('docker.awake', first.host, 'the managers work again', goal, needs)]
   }
 }
 
-/** Starts every complete replica that is found, also one that left the playbook: the majority may need it. */
+/** Starts every complete replica, even if the playbook no longer lists it, because the quorum may need it. */
 function startReplicas(lost: readonly HostName[]): Play {
-  return ({ topology: whole, facts, after }) => {
-    const wanted = wantedOf(remaining(whole, lost))
-    if (!wanted || !canElectLeader(whole, lost)) return []
-    const found = findReplicas(wanted.topology, facts).filter(one => one.complete)
-    const starts = found.filter(one => !one.running).map(one => startContainers(one, after))
+  return ({ topology: fullTopology, facts, after }) => {
+    const wanted = wantedOf(remaining(fullTopology, lost))
+    if (!wanted || !canElectLeader(fullTopology, lost)) return []
+    const found = findReplicas(wanted.topology, facts).filter(replica => replica.complete)
+    const starts = found.filter(replica => !replica.running).map(replica => startContainers(replica, after))
     const planned = found.flatMap(({ id, host, httpsPort }): readonly ReplicaSpec[] => {
-      const replica = wanted.dtr.replicas.find(one => one.id === id && one.host === host)
+      const replica = wanted.dtr.replicas.find(replica => replica.id === id && replica.host === host)
       return replica ? [{ ...replica, httpsPort: httpsPort ?? replica.httpsPort }] : []
     })
     const [first] = planned
     if (!first) return starts
     const members = Object.fromEntries(found.map(({ id }) => [id, { fresh: true, present: true }]))
-    // The member list needs a login, which a manager that stays away may be the one to check.
+    // Listing the members needs a login, which may depend on a manager that stays down.
     const woken = findNeededSleepers(wanted.topology, facts)
     const willManage = (host: HostName): boolean =>
-      swarmSays(facts, host, 'manager') === true || woken.some(one => one.host === host && one.manager)
+      swarmSays(facts, host, 'manager') === true ||
+      woken.some(engine => engine.host === host && engine.manager)
     const mayLackLogin =
-      !(whole.ucp?.managers ?? []).every(willManage) ||
-      findSleepers(whole, facts).some(one => one.manager && !willManage(one.host))
+      !(fullTopology.ucp?.managers ?? []).every(willManage) ||
+      findSleepers(fullTopology, facts).some(engine => engine.manager && !willManage(engine.host))
     const goal: readonly Check[] = [
-      ...planned.map(one => ({ ...askPing(one), is: { database: true } })),
+      ...planned.map(replica => ({ ...askPing(replica), is: { database: true } })),
       ...(mayLackLogin ? [] : [{ ...askCluster(wanted, first), is: { members } }]),
     ]
     const needs = [...after, ...starts.map(({ id }) => id)]
@@ -81,7 +82,7 @@ function startReplicas(lost: readonly HostName[]): Play {
   }
 }
 
-/** False if the hosts that stay away are a majority of the managers: waiting would be in vain. */
+/** True if a majority of the managers is not lost. */
 function canElectLeader(topology: Topology, lost: readonly HostName[]): boolean {
   const managers = swarmIn(topology)?.managers ?? []
   return managers.filter(host => !lost.includes(host)).length > managers.length / 2
@@ -90,7 +91,7 @@ function canElectLeader(topology: Topology, lost: readonly HostName[]): boolean 
 function waitStep(
   kind: 'docker.awake' | 'dtr.awake',
   host: HostName,
-  what: string,
+  description: string,
   goal: readonly Check[],
   needs: readonly StepId[],
 ): Step {
@@ -98,7 +99,7 @@ function waitStep(
     ...plain,
     id: `${kind}@${host}`,
     kind,
-    title: `Wait until ${what}`,
+    title: `Wait until ${description}`,
     section: kind === 'dtr.awake' ? 'Registry' : 'Docker Engine',
     host,
     needs,
@@ -109,16 +110,16 @@ function waitStep(
   }
 }
 
-/** True if DTR does not serve, and its stopped replicas may be enough to bring it back. */
-function hasStoppedRegistry(scene: Scene): boolean {
-  const verdict = registry(scene)?.diagnosis.verdict
-  const found = findReplicas(scene.topology, scene.facts).filter(one => one.complete)
-  if (found.every(one => one.running)) return false
-  const isMajority = found.length > (scene.topology.dtr?.replicas.length ?? 0) / 2
+/** True if DTR is down and starting its stopped replicas may bring it back. */
+function hasStoppedRegistry(context: Scene): boolean {
+  const verdict = registry(context)?.diagnosis.verdict
+  const found = findReplicas(context.topology, context.facts).filter(replica => replica.complete)
+  if (found.every(replica => replica.running)) return false
+  const isMajority = found.length > (context.topology.dtr?.replicas.length ?? 0) / 2
   return verdict === 'unwell' || verdict === 'unknown' || (verdict === 'lost' && isMajority)
 }
 
-/** Engines or containers did not come back after their hosts did. Nothing is lost. */
+/** Starts Docker Engines and replicas that stayed down after their hosts rebooted. */
 export const powerCut: Recipe = {
   name: 'power-cut',
   title: 'Engines or replicas have not come back, as after a power cut',
@@ -130,8 +131,8 @@ export const powerCut: Recipe = {
   ],
   source: 'docker/docs engine/swarm/admin_guide.md, ee/dtr/admin/disaster-recovery/repair-a-cluster.md',
   includes: ['dtr-login-loss', 'dtr-replica-loss', 'dtr-node-loss', 'ucp-manager-loss', 'swarm-manager-loss'],
-  applies: scene =>
-    findNeededSleepers(scene.topology, scene.facts).length > 0 || hasStoppedRegistry(scene)
+  applies: context =>
+    findNeededSleepers(context.topology, context.facts).length > 0 || hasStoppedRegistry(context)
       ? []
       : [notThis('power-cut', 'no stopped engine or replica keeps the cluster from working')],
   products: lost =>
@@ -139,7 +140,7 @@ export const powerCut: Recipe = {
       [
         ...asApplyDoes({ os: [], docker: [], ucp: [], swarm: [] }, lost).map(part => ({
           ...part,
-          // A start changes no membership, and the rules of the products cannot judge a cluster that is off.
+          // Skip the product checks: a start changes no membership, and the checks need a running cluster.
           ...(part.of !== 'os' && { findings: () => [], quorums: () => [] }),
           ...(part.of === 'docker' && { play: startEngines(lost) }),
         })),

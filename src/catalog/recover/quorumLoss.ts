@@ -21,11 +21,7 @@ import type { Recipe, Scene } from './recipe.ts'
 import { type Part, under } from './under.ts'
 import { engineIsDown, managers, names, notThis, otherSection, standingManagers } from './verdicts.ts'
 
-/**
- * The manager from which the swarm was founded anew by a recovery that did not come to its end: it leads a swarm in which no other manager is at
- * work, and old ones are still listed. Undefined: there is none. What is left of the recovery goes on from there, since each of its steps
- * first looks whether there is anything to do.
- */
+/** Returns the only reachable manager if old managers are still listed, as after an interrupted quorum recovery. */
 export function leadsAlone({ topology, facts, lost }: Scene): HostName | undefined {
   const spec = swarmIn(topology)
   if (!spec) return undefined
@@ -34,139 +30,146 @@ export function leadsAlone({ topology, facts, lost }: Scene): HostName | undefin
     isAtWork: node.role === 'manager' && node.reachability === 'reachable',
     isReady: node.state === 'ready',
   }))
-  const [only, ...others] = nodes.filter(one => one.isAtWork)
-  const isOld = nodes.some(one => one.name !== only?.name && !one.isReady && spec.managers.includes(one.name))
-  return only && others.length === 0 && isOld && !lost.includes(only.name) ? only.name : undefined
+  const [soleManager, ...others] = nodes.filter(node => node.isAtWork)
+  const hasDownManager = nodes.some(
+    node => node.name !== soleManager?.name && !node.isReady && spec.managers.includes(node.name),
+  )
+  return soleManager && others.length === 0 && hasDownManager && !lost.includes(soleManager.name)
+    ? soleManager.name
+    : undefined
 }
 
 /**
- * The manager that is kept: one that leads already, since the swarm was founded anew from it; else one that says that it is a manager, before
- * others one whose UCP databases run, then by the order of the playbook. Which of several has the newest log, no question tells that works without a leader.
+ * Chooses the manager to rebuild the swarm from: one with a leader, else one with running UCP databases, else the
+ * first. Without a leader, no query reveals which manager has the newest Raft log.
  */
-function keptManager(scene: Scene): HostName | undefined {
-  const standing = standingManagers(scene)
+function keptManager(context: Scene): HostName | undefined {
+  const survivingManagers = standingManagers(context)
   return (
-    leadsAlone(scene) ??
-    standing.find(host => swarmSays(scene.facts, host, 'quorum') === true) ??
-    standing.find(host => holds(databasesRun(host), scene.facts)) ??
-    standing[0]
+    leadsAlone(context) ??
+    survivingManagers.find(host => swarmSays(context.facts, host, 'quorum') === true) ??
+    survivingManagers.find(host => holds(databasesRun(host), context.facts)) ??
+    survivingManagers[0]
   )
 }
 
-/** The one that is kept, in the playbook without the hosts that were given up; undefined: there is none. */
+/** Returns the surviving manager and the topology without lost hosts; undefined if no manager survives. */
 function aloneOf(topology: Topology, facts: Facts, lost: readonly HostName[]): Alone | undefined {
-  const bare = remaining(topology, lost)
-  // Without any facts the plan is still the whole procedure: its secrets are looked for in it.
-  const host = facts.size === 0 ? swarmIn(bare)?.managers[0] : keptManager({ topology, facts, lost })
-  return host === undefined ? undefined : { topology: bare, host }
+  const remainingTopology = remaining(topology, lost)
+  // A plan without facts is used to discover the required secrets, so it must contain every step.
+  const host =
+    facts.size === 0 ? swarmIn(remainingTopology)?.managers[0] : keptManager({ topology, facts, lost })
+  return host === undefined ? undefined : { topology: remainingTopology, host }
 }
 
-/** UCP's databases there, as they run; undefined for a swarm without UCP. */
-function databasesOf(alone: Alone, facts: Facts): Databases | undefined {
-  const { ucp } = alone.topology
+/** Describes UCP's databases on the surviving manager; undefined for a swarm without UCP. */
+function databasesOf(survivor: Alone, facts: Facts): Databases | undefined {
+  const { ucp } = survivor.topology
   if (!ucp) return undefined
-  const node = answerTo(askNode(alone.host), facts)
+  const node = answerTo(askNode(survivor.host), facts)
   const repository = node ? node.image.split('/').slice(0, -1).join('/') : ucp.repository
-  return { ...alone, ucp, version: node?.version ?? ucp.version, repository }
+  return { ...survivor, ucp, version: node?.version ?? ucp.version, repository }
 }
 
-/** The swarm on the one that is kept, with UCP etcd and auth store too; lost managers struck off; workers seen; the other managers cleared and joined, one at a time. */
+/** Plans a new cluster on the surviving manager, removes the lost managers and rejoins the others one at a time. */
 export function refoundManagers(lost: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
-    const alone = aloneOf(topology, facts, lost)
-    const spec = alone && swarmIn(alone.topology)
-    if (!alone || !spec) return []
-    const { host } = alone
+    const survivor = aloneOf(topology, facts, lost)
+    const spec = survivor && swarmIn(survivor.topology)
+    if (!survivor || !spec) return []
+    const { host } = survivor
     const steps: Step[] = []
     const needs = () => {
       const last = steps.at(-1)
       return last ? [last.id] : after
     }
-    // Those that run are cleared before any other engine is started, so that no majority of the old group ever comes up.
-    const runs = (one: HostName): boolean =>
-      ['active', 'pending'].includes(swarmSays(facts, one, 'state') ?? '')
-    const others = spec.managers.filter(one => one !== host).sort((a, b) => Number(runs(b)) - Number(runs(a)))
-    steps.push(refound(alone, needs()))
-    const databases = databasesOf(alone, facts)
+    // Reset running managers before starting stopped ones, so that the old cluster can never regain a quorum.
+    const isInSwarm = (candidate: HostName): boolean =>
+      ['active', 'pending'].includes(swarmSays(facts, candidate, 'state') ?? '')
+    const others = spec.managers
+      .filter(manager => manager !== host)
+      .sort((a, b) => Number(isInSwarm(b)) - Number(isInSwarm(a)))
+    steps.push(refound(survivor, needs()))
+    const databases = databasesOf(survivor, facts)
     if (databases) {
       steps.push(etcd(databases, needs()))
       steps.push(authStore(databases, needs()))
     }
-    const gone = swarmIn(topology)?.managers.filter(one => lost.includes(one)) ?? []
-    if (gone.length > 0) steps.push(forgotten(alone, gone, needs()))
-    const workers = spec.workers.filter(runs)
-    if (workers.length > 0) steps.push(nodesBack(alone, workers, needs()))
-    for (const one of others) steps.push(comesBack(alone, one, needs()))
+    const gone = swarmIn(topology)?.managers.filter(manager => lost.includes(manager)) ?? []
+    if (gone.length > 0) steps.push(forgotten(survivor, gone, needs()))
+    const workers = spec.workers.filter(isInSwarm)
+    if (workers.length > 0) steps.push(nodesBack(survivor, workers, needs()))
+    for (const replica of others) steps.push(comesBack(survivor, replica, needs()))
     return steps
   }
 }
 
-/** What the recovery of the managers is planned from. Its steps stand with those of `section`; an engine is installed on bare hosts, and none is started before its turn. */
+/** Returns each product's role in a quorum recovery. Docker is installed on bare hosts but not started early. */
 export function managersPart(lost: readonly HostName[], section: Section = 'ucp'): readonly Part[] {
   return asApplyDoes({ os: [], docker: ['docker.install'], [section]: [] }, lost).map(part =>
     part.of === section
       ? { ...part, play: refoundManagers(lost), findings: () => [] }
-      : // What the others say of a swarm without a leader is what the recipe is for.
+      : // Drop findings about the missing leader, which is what this recipe repairs.
         { ...part, findings: part.of === 'os' ? (part.findings ?? (() => [])) : () => [] },
   )
 }
 
-/** The managers have no leader, or have one since a recovery that did not end founded them anew. */
-export function areToBeFounded(scene: Scene): boolean {
-  return managers(scene) === 'lost' || leadsAlone(scene) !== undefined
+/** True if the managers have no leader, or an earlier quorum recovery was interrupted. */
+export function areToBeFounded(context: Scene): boolean {
+  return managers(context) === 'lost' || leadsAlone(context) !== undefined
 }
 
-/** Why the managers are not to be founded anew; also what is to be known before they are. */
-export function unfitForRefounding(scene: Scene, recipe: Recipe['name']): readonly Finding[] {
-  const { topology, lost } = scene
-  const all = swarmIn(topology)?.managers ?? []
+/** Returns the errors that forbid forcing a new cluster, and the warnings about its risks. */
+export function unfitForRefounding(context: Scene, recipe: Recipe['name']): readonly Finding[] {
+  const { topology, lost } = context
+  const allManagers = swarmIn(topology)?.managers ?? []
   const path = [sectionOf(topology), 'managers']
-  const state = managers(scene)
-  if (all.length === 0) return [notThis(recipe, 'the playbook has no managers', ['ucp'])]
-  const goesOn = leadsAlone(scene) !== undefined
-  // Also where the list of nodes could not be told: a leader that is seen is all that counts here.
-  if (!goesOn && all.some(host => swarmSays(scene.facts, host, 'quorum') === true))
+  const state = managers(context)
+  if (allManagers.length === 0) return [notThis(recipe, 'the playbook has no managers', ['ucp'])]
+  const isResuming = leadsAlone(context) !== undefined
+  // A visible leader rules out this recovery, even if the node list is unavailable.
+  if (!isResuming && allManagers.some(host => swarmSays(context.facts, host, 'quorum') === true))
     return [notThis(recipe, 'a manager sees a leader', path)]
   if (state === 'absent') return [notThis(recipe, 'no host says that it is in a swarm', path)]
-  // Founding anew would clear them, and with them perhaps the newest log. Only who gives them up by name has nothing to ask here.
-  const halted = haltedNodes(topology, scene.facts).filter(
-    ({ host }) => host !== undefined && all.includes(host) && !lost.includes(host),
+  // Refuse to reset locked or failed managers unless they are declared lost: they may have the newest Raft log.
+  const halted = haltedNodes(topology, context.facts).filter(
+    ({ host }) => host !== undefined && allManagers.includes(host) && !lost.includes(host),
   )
   if (halted.length > 0) return halted
-  const standing = standingManagers(scene)
-  if (standing.length === 0)
+  const survivingManagers = standingManagers(context)
+  if (survivingManagers.length === 0)
     return [
       find(
         'RB0864',
         path,
-        'no host that answers says that it is a manager',
-        `start the engine of one; when all are gone for good, ${sectionOf(topology)}-total-loss restores a backup`,
+        'no reachable host is a swarm manager',
+        `start Docker on a manager; if all managers are permanently lost, ${sectionOf(topology)}-total-loss restores a backup`,
       ),
     ]
-  const kept = keptManager(scene)
-  const carried = kept && answerTo(askContainers(kept, 'ucp-'), scene.facts)
+  const kept = keptManager(context)
+  const carried = kept && answerTo(askContainers(kept, 'ucp-'), context.facts)
   const missing = carried ? ['ucp-kv', 'ucp-auth-store'].filter(name => !carried[name]) : []
   if (missing.length > 0)
     return [
       find(
         'RB0864',
         path,
-        `${names([kept ?? ''])} would be kept, and has no ${missing.join(' and no ')}: UCP could not go on from it`,
+        `${names([kept ?? ''])} would be kept, and has no ${missing.join(' and no ')}, so UCP cannot be recovered from that manager`,
         'bring another manager back, or keep another one with --without; else ucp-total-loss restores a backup',
       ),
     ]
-  const startable = all.filter(host => !lost.includes(host) && engineIsDown(scene, host) === true)
-  const gone = all.filter(host => lost.includes(host))
+  const startable = allManagers.filter(host => !lost.includes(host) && engineIsDown(context, host) === true)
+  const gone = allManagers.filter(host => lost.includes(host))
   return [
-    ...(!goesOn &&
+    ...(!isResuming &&
     startable.length > 0 &&
-    standing.length + startable.length >= Math.floor(all.length / 2) + 1
+    survivingManagers.length + startable.length >= Math.floor(allManagers.length / 2) + 1
       ? [
           find(
             'RB0863',
             path,
             `the engines of ${names(startable)} could be started, and with them the managers would have their majority`,
-            'runbook apply FILE starts them; hosts that are gone for good are named with --without',
+            'run `runbook apply FILE` to start them; pass permanently lost hosts with --without',
           ),
         ]
       : []),
@@ -176,7 +179,7 @@ export function unfitForRefounding(scene: Scene, recipe: Recipe['name']): readon
             'RB0865',
             path,
             `${names(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'}: ${gone.length === 1 ? 'it still believes' : 'they still believe'} in the old group of managers`,
-            'keep the engine off; runbook recover site-rejoin clears and joins one after another',
+            'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time',
           ),
         ]
       : []),
@@ -185,7 +188,7 @@ export function unfitForRefounding(scene: Scene, recipe: Recipe['name']): readon
 
 type Section = ReturnType<typeof sectionOf>
 
-/** The managers have lost their majority. */
+/** Recovers a UCP cluster whose managers have lost their quorum. */
 export const quorumLoss: Recipe = {
   name: 'ucp-quorum-loss',
   title: 'The managers have lost their majority, one is left',
@@ -194,21 +197,21 @@ export const quorumLoss: Recipe = {
     'bring the missing managers back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',
     'keep one manager: one that says that it is one, before others one whose UCP databases run, then the order of the playbook; the others that still run are a minority of the old group and can do nothing alone',
     'swarm: `docker swarm init --force-new-cluster` there, then a snapshot; services, tasks and workers stay',
-    "UCP's etcd a cluster of itself, its auth store the only replica, the engine once anew, until /_ping answers 200",
-    'lost managers are struck off; the others are cleared of the old group and join anew, each whole before the next is looked at',
+    "reset UCP's etcd and auth store to a single member, restart Docker, and wait until /_ping returns 200",
+    'lost managers are removed; the others leave the old swarm and rejoin one at a time',
     'UCP does not get well: ucp-total-loss restores it from a backup; take new backups of everything in any case',
   ],
   source:
     'docker/docs ee/admin/disaster-recovery.md, engine/swarm/admin_guide.md; the repair in place: dockerpac/dr, 6 and 12 (public drill of UCP 3.2)',
   includes: ['ucp-manager-loss', 'dtr-login-loss'],
-  applies: scene => {
-    const other = otherSection(scene, 'ucp', 'ucp-quorum-loss')
-    return other.length > 0 ? other : unfitForRefounding(scene, 'ucp-quorum-loss')
+  applies: context => {
+    const mismatch = otherSection(context, 'ucp', 'ucp-quorum-loss')
+    return mismatch.length > 0 ? mismatch : unfitForRefounding(context, 'ucp-quorum-loss')
   },
   products: lost => under([...managersPart(lost), loginPart(lost)], quorumLoss.applies, lost),
 }
 
-/** The same without UCP. */
+/** Recovers a swarm without UCP whose managers have lost their quorum. */
 export const swarmQuorumLoss: Recipe = {
   name: 'swarm-quorum-loss',
   title: 'The managers of a swarm without UCP have lost their majority, one is left',
@@ -217,14 +220,14 @@ export const swarmQuorumLoss: Recipe = {
     'bring the missing managers back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',
     'keep one manager: one that says that it is one, in the order of the playbook; the others that still run are a minority of the old group and can do nothing alone',
     '`docker swarm init --force-new-cluster` there, then a snapshot; services, tasks and workers stay',
-    'lost managers are struck off; the others are cleared of the old group and join anew, each whole before the next is looked at',
+    'lost managers are removed; the others leave the old swarm and rejoin one at a time',
     'no manager is left: swarm-total-loss restores a backup; take a new one in any case',
   ],
   source: 'docker/docs engine/swarm/admin_guide.md',
   includes: ['swarm-manager-loss'],
-  applies: scene => {
-    const other = otherSection(scene, 'swarm', 'swarm-quorum-loss')
-    return other.length > 0 ? other : unfitForRefounding(scene, 'swarm-quorum-loss')
+  applies: context => {
+    const mismatch = otherSection(context, 'swarm', 'swarm-quorum-loss')
+    return mismatch.length > 0 ? mismatch : unfitForRefounding(context, 'swarm-quorum-loss')
   },
   products: lost => under(managersPart(lost, 'swarm'), swarmQuorumLoss.applies, lost),
 }

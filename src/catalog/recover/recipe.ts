@@ -4,15 +4,15 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
 
-/** What a recipe is held against: the playbook, what was seen, and what somebody gave up. */
+/** Input of a recovery recipe: the topology, the gathered facts and the lost hosts. */
 export interface Scene {
   readonly topology: Topology
   readonly facts: Facts
-  /** Hosts that are gone, as somebody said: neither asked nor changed, and struck off where they were members. */
+  /** Hosts that the operator declared lost. They are never contacted, and their memberships are removed. */
   readonly lost: readonly HostName[]
 }
 
-/** The ids under which recipes are asked for; drills and reports use the same. */
+/** Recipe names, as used on the command line, in drills and in reports. */
 export type RecipeName =
   | 'power-cut'
   | 'lb-loss'
@@ -36,27 +36,24 @@ export type RecipeName =
   | 'dc-loss'
   | 'site-rejoin'
 
-/**
- * One way back from one kind of loss. A real incident (`runbook recover`) and the recovery of a drill use the same object: its products
- * are surveyed, compiled, shown, agreed to, executed and resumed as those of an apply are.
- */
+/** A recovery procedure for one kind of loss, used by both `runbook recover` and drills. */
 export interface Recipe {
   readonly name: RecipeName
   readonly title: string
-  /** What is seen when it is this. */
+  /** Symptoms that indicate this kind of loss. */
   readonly when: string
-  /** The decision ladder in words, first rung first: what is tried before, what it does, what is left when that fails. */
+  /** Recovery options for the operator, from the first thing to try to the last resort. */
   readonly ladder: readonly string[]
-  /** Where the ladder comes from. */
+  /** Documentation that the procedure is based on. */
   readonly source: string
-  /** Its steps come from a backup set, which `restore` reads first. No host points to it: nothing tells what is lost whole from what never was. */
+  /** Set if the recipe restores a backup. Never suggested automatically: a total loss looks like a new cluster. */
   readonly restores?: true
-  /** `apply` does not do its work, but waits for what cannot come by itself. */
+  /** Set if `runbook apply` cannot repair this loss. */
   readonly beyondApply?: true
-  /** Recipes whose work it does too: where it fits, they need not be named. */
+  /** Recipes whose work this recipe also does. They are not suggested when this recipe matches. */
   readonly includes?: readonly RecipeName[]
-  /** Why it is not this that the facts show; nothing: it is. Needs the answers to what `products` asks. */
-  readonly applies: (scene: Scene) => readonly Finding[]
-  /** All products under this recipe's plays; those that have no part in it only lend their facts. */
+  /** Returns findings against using this recipe; an empty list if the recipe matches the facts. */
+  readonly applies: (context: Scene) => readonly Finding[]
+  /** Returns all products, with their plays replaced by the recovery's. Uninvolved products only provide facts. */
   readonly products: (lost: readonly HostName[]) => readonly Product[]
 }

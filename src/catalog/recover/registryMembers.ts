@@ -13,33 +13,32 @@ import { joinsHalfWay, lostNodes, names, notThis, registry } from './verdicts.ts
 const SOURCE =
   'docker/docs ee/dtr/admin/disaster-recovery/repair-a-single-replica.md; the article "Unhealthy DTR replica" of Docker’s knowledge base'
 
-/**
- * Members that run and are not well are to be taken out and joined anew: that is what somebody says who calls them lost. What has only
- * stopped is started, and of what nothing is left the id is removed: apply does both by itself.
- */
+/** Marks failed replicas as absent, so that the plan removes them and joins them again. */
 function givenUp(topology: Topology, facts: Facts): Topology {
-  const seen = registry({ topology, facts, lost: [] })
+  const assessment = registry({ topology, facts, lost: [] })
   const wanted = wantedOf(topology)
-  if (!seen || !wanted || !['degraded', 'ghost'].includes(seen.diagnosis.verdict)) return topology
-  const unwell = seen.census.members
-    .filter(one => one.state === 'failed' && wanted.dtr.replicas.some(replica => replica.id === one.id))
+  if (!assessment || !wanted || !['degraded', 'ghost'].includes(assessment.diagnosis.verdict)) return topology
+  const failedIds = assessment.census.members
+    .filter(
+      member => member.state === 'failed' && wanted.dtr.replicas.some(replica => replica.id === member.id),
+    )
     .map(({ id }) => id)
   const { nodes, replicas } = topology.absent ?? { nodes: [], replicas: [] }
-  return { ...topology, absent: { nodes, replicas: [...new Set([...replicas, ...unwell])] } }
+  return { ...topology, absent: { nodes, replicas: [...new Set([...replicas, ...failedIds])] } }
 }
 
-/** Hosts of replicas that take no part in the swarm. Their replicas would be taken out, and could not join again. */
+/** Reports replica hosts that are inactive in the swarm. Their replicas could be removed but not rejoined. */
 function cannotJoin({ topology, facts }: Scene): readonly Finding[] {
   return haltedNodes(topology, facts).filter(({ host }) =>
-    topology.dtr?.replicas.some(one => one.host === host),
+    topology.dtr?.replicas.some(replica => replica.host === host),
   )
 }
 
-/** A member of the registry is lost on a host that answers. */
+/** Recovers a lost DTR replica whose host is still reachable. */
 export const replicaLoss: Recipe = {
   name: 'dtr-replica-loss',
   title: 'A registry replica is lost, its host answers',
-  when: 'Fewer members are healthy than there are, and still more than half of them are.',
+  when: 'Some replicas are unhealthy, but more than half are still healthy.',
   ladder: [
     'its containers are there and have stopped, or its engine has: start them; its data is on that host, and nothing changes for the others',
     'it runs and is not well, or nothing of it is left: remove its id through a healthy member, out of the balancer first, one id a run',
@@ -47,12 +46,12 @@ export const replicaLoss: Recipe = {
     'the majority is gone meanwhile: dtr-majority-loss',
   ],
   source: SOURCE,
-  applies: scene => {
-    const seen = registry(scene)
-    if (!seen) return [notThis('dtr-replica-loss', 'the playbook has no registry', ['dtr'])]
-    const { verdict } = seen.diagnosis
-    const gone = lostNodes(scene, scene.topology.dtr?.replicas.map(({ host }) => host) ?? [])
-    const cutOff = withoutStorage(scene.topology, scene.facts).map(({ host }) => host)
+  applies: context => {
+    const assessment = registry(context)
+    if (!assessment) return [notThis('dtr-replica-loss', 'the playbook has no registry', ['dtr'])]
+    const { verdict } = assessment.diagnosis
+    const gone = lostNodes(context, context.topology.dtr?.replicas.map(({ host }) => host) ?? [])
+    const cutOff = withoutStorage(context.topology, context.facts).map(({ host }) => host)
     return [
       ...(verdict === 'degraded' || verdict === 'ghost'
         ? []
@@ -64,7 +63,7 @@ export const replicaLoss: Recipe = {
             ]),
           ]
         : []),
-      ...cannotJoin(scene),
+      ...cannotJoin(context),
       ...(cutOff.length > 0
         ? [
             notThis(
@@ -74,7 +73,7 @@ export const replicaLoss: Recipe = {
             ),
           ]
         : []),
-      ...joinsHalfWay(scene),
+      ...joinsHalfWay(context),
     ]
   },
   products: lost =>
@@ -85,7 +84,7 @@ export const replicaLoss: Recipe = {
     ),
 }
 
-/** A host of a replica is lost: without it, or on a machine that was built anew under its name. */
+/** Recovers from a lost replica host, either without the host or on a rebuilt machine with the same name. */
 export const nodeLoss: Recipe = {
   name: 'dtr-node-loss',
   title: 'A host of the registry is lost',
@@ -97,12 +96,12 @@ export const nodeLoss: Recipe = {
     'the majority is gone meanwhile: dtr-majority-loss',
   ],
   source: `${SOURCE}; peers.md F6: a machine that comes back bare under its old address is removed before it joins`,
-  applies: scene => {
-    const { topology } = scene
-    const seen = registry(scene)
-    if (!seen) return [notThis('dtr-node-loss', 'the playbook has no registry', ['dtr'])]
-    const { verdict } = seen.diagnosis
-    const hosts = lostNodes(scene, topology.dtr?.replicas.map(({ host }) => host) ?? [])
+  applies: context => {
+    const { topology } = context
+    const assessment = registry(context)
+    if (!assessment) return [notThis('dtr-node-loss', 'the playbook has no registry', ['dtr'])]
+    const { verdict } = assessment.diagnosis
+    const hosts = lostNodes(context, topology.dtr?.replicas.map(({ host }) => host) ?? [])
     return [
       ...(['lost', 'unwell', 'no-login', 'none', 'unknown'].includes(verdict)
         ? [notThis('dtr-node-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]
@@ -110,8 +109,8 @@ export const nodeLoss: Recipe = {
       ...(hosts.length === 0
         ? [notThis('dtr-node-loss', 'every host of a replica is a ready node', ['dtr'])]
         : []),
-      ...cannotJoin(scene).filter(({ host }) => host === undefined || !scene.lost.includes(host)),
-      ...joinsHalfWay(scene),
+      ...cannotJoin(context).filter(({ host }) => host === undefined || !context.lost.includes(host)),
+      ...joinsHalfWay(context),
     ]
   },
   products: lost =>

@@ -12,27 +12,30 @@ import type { Recipe, Scene } from './recipe.ts'
 import { under } from './under.ts'
 import { notThis, registry } from './verdicts.ts'
 
-/** The registry cannot name its members, or has too few healthy ones. Whether it is to be repaired `unfitForRepair` says. */
-function registryIsLost(scene: Scene): boolean {
-  const verdict = registry(scene)?.diagnosis.verdict
+/** True if the registry cannot list its members or has too few healthy ones. */
+function registryIsLost(context: Scene): boolean {
+  const verdict = registry(context)?.diagnosis.verdict
   return verdict === 'lost' || verdict === 'unwell' || verdict === 'unknown'
 }
 
-/** Workers of a site keep their place on the list: they come back by themselves. Only managers and replicas are let go of. */
+/** Removes the lost hosts, but keeps lost workers in the swarm, because workers reconnect by themselves. */
 function withoutManagersOnly(topology: Topology, lost: readonly HostName[]): Topology {
-  const bare = remaining(topology, lost)
-  const gone = topology.ucp?.managers.filter(host => lost.includes(host)) ?? []
-  const { absent } = bare
+  const remainingTopology = remaining(topology, lost)
+  const lostManagerHosts = topology.ucp?.managers.filter(host => lost.includes(host)) ?? []
+  const { absent } = remainingTopology
   return absent === undefined
-    ? bare
-    : { ...bare, absent: { ...absent, nodes: [...(topology.absent?.nodes ?? []), ...gone] } }
+    ? remainingTopology
+    : {
+        ...remainingTopology,
+        absent: { ...absent, nodes: [...(topology.absent?.nodes ?? []), ...lostManagerHosts] },
+      }
 }
 
 function managersGoOn(lost: readonly HostName[]): Play {
   return context => {
-    const scene = { topology: context.topology, facts: context.facts, lost }
-    // Without any facts the plan is still the whole procedure.
-    if (context.facts.size === 0 || areToBeFounded(scene)) return refoundManagers(lost)(context)
+    const recovery = { topology: context.topology, facts: context.facts, lost }
+    // A plan without facts must contain every step.
+    if (context.facts.size === 0 || areToBeFounded(recovery)) return refoundManagers(lost)(context)
     const topology = withoutManagersOnly(context.topology, lost)
     return restricted(managersAsDeclared({ ...context, topology }), ['ucp.demote', 'ucp.strike'])
   }
@@ -40,14 +43,14 @@ function managersGoOn(lost: readonly HostName[]): Play {
 
 function registryGoesOn(lost: readonly HostName[]): Play {
   return context => {
-    const scene = { topology: context.topology, facts: context.facts, lost }
-    if (context.facts.size === 0 || registryIsLost(scene)) return repairRegistry(lost)(context)
+    const recovery = { topology: context.topology, facts: context.facts, lost }
+    if (context.facts.size === 0 || registryIsLost(recovery)) return repairRegistry(lost)(context)
     const topology = remaining(context.topology, lost)
     return wantedOf(topology) ? restricted(registryAsDeclared({ ...context, topology }), registryKinds) : []
   }
 }
 
-/** A site is lost with all that stood there. */
+/** Recovers from the loss of a whole site (data centre). */
 export const siteLoss: Recipe = {
   name: 'dc-loss',
   title: 'A site is lost, another one goes on',
@@ -68,26 +71,26 @@ export const siteLoss: Recipe = {
     'dtr-node-loss',
     'dtr-replica-loss',
   ],
-  applies: scene => {
-    const { topology, lost } = scene
+  applies: context => {
+    const { topology, lost } = context
     const both =
       lost.some(host => topology.ucp?.managers.includes(host)) &&
-      lost.some(host => topology.dtr?.replicas.some(one => one.host === host))
+      lost.some(host => topology.dtr?.replicas.some(replica => replica.host === host))
     if (!both)
       return [
         notThis(
           'dc-loss',
           lost.length === 0
             ? 'no site was named with --without'
-            : 'those that are gone are not both managers and hosts of the registry',
+            : 'the lost hosts do not include both a manager and a DTR replica',
         ),
       ]
-    const lostManagers = areToBeFounded(scene)
-    const lostRegistry = registryIsLost(scene)
+    const lostManagers = areToBeFounded(context)
+    const lostRegistry = registryIsLost(context)
     return [
-      ...(lostManagers ? unfitForRefounding(scene, 'dc-loss') : []),
-      ...(lostRegistry ? unfitForRepair(scene, 'dc-loss') : []),
-    ].filter((one, i, all) => all.findIndex(({ message }) => message === one.message) === i)
+      ...(lostManagers ? unfitForRefounding(context, 'dc-loss') : []),
+      ...(lostRegistry ? unfitForRepair(context, 'dc-loss') : []),
+    ].filter((candidate, i, all) => all.findIndex(({ message }) => message === candidate.message) === i)
   },
   products: lost =>
     under(

@@ -23,55 +23,57 @@ import type { Recipe, Scene } from './recipe.ts'
 import { under } from './under.ts'
 import { joinsHalfWay, managers, names, notThis, registry } from './verdicts.ts'
 
-/**
- * Managers of the playbook that the managers at work do not list at all: they were struck off while they were away. Not those that are locked
- * or in error: whose swarm they hold only a person can tell (RB0840).
- */
+/** Returns the playbook's managers that were removed from the swarm, except locked or failed ones (RB0840). */
 export function struckManagers({ topology, facts, lost }: Scene): readonly HostName[] {
   const spec = swarmIn(topology)
-  const seen = spec ? nodesSeen(spec, facts) : []
-  if (!spec || seen.length === 0) return []
+  const listedNodes = spec ? nodesSeen(spec, facts) : []
+  if (!spec || listedNodes.length === 0) return []
   return spec.managers.filter(
     host =>
       !lost.includes(host) &&
       haltedAs(facts, host) === undefined &&
       !neverLetIn(facts, host) &&
-      !seen.some(node => node.hostname === host),
+      !listedNodes.some(node => node.hostname === host),
   )
 }
 
-/** A host in a swarm knows managers of the playbook: it is ours, also where they have struck it off. */
+/** True if the host's swarm configuration lists a manager of this playbook. */
 function knowsOurs(topology: Topology, host: HostName, facts: Facts): boolean {
-  const ours = (swarmIn(topology)?.managers ?? []).map(one => `${topology.hosts[one]?.address ?? one}:2377`)
-  return swarmSays(facts, host, 'managers')?.some(one => ours.includes(one)) === true
+  const managerAddresses = (swarmIn(topology)?.managers ?? []).map(
+    manager => `${topology.hosts[manager]?.address ?? manager}:2377`,
+  )
+  return swarmSays(facts, host, 'managers')?.some(manager => managerAddresses.includes(manager)) === true
 }
 
-/** Workers of the playbook that believe in a place in the swarm, and that its managers do not list any more. */
+/** Returns the playbook's workers that were removed from the swarm but still consider themselves members. */
 function struckWorkers({ topology, facts, lost }: Scene): readonly HostName[] {
   const spec = swarmIn(topology)
-  const seen = spec ? nodesSeen(spec, facts).map(node => node.hostname) : []
-  if (!spec || seen.length === 0) return []
+  const listedNodes = spec ? nodesSeen(spec, facts).map(node => node.hostname) : []
+  if (!spec || listedNodes.length === 0) return []
   return spec.workers.filter(
     host =>
       !lost.includes(host) &&
-      !seen.includes(host) &&
+      !listedNodes.includes(host) &&
       haltedAs(facts, host) === undefined &&
-      // Who was never let in was not struck off either: `apply` joins it.
+      // A host that never joined was not removed either; `apply` joins it.
       !neverLetIn(facts, host) &&
       knowsOurs(topology, host, facts),
   )
 }
 
-/** Replicas of the playbook that the registry, which names its members, does not know. */
-function strangersToRegistry(scene: Scene): readonly HostName[] {
-  const seen = registry(scene)
-  if (seen?.census.database !== 'told') return []
-  return (scene.topology.dtr?.replicas ?? [])
-    .filter(({ id, host }) => !scene.lost.includes(host) && !seen.census.members.some(one => one.id === id))
+/** Returns the hosts of playbook replicas that are missing from DTR's member list. */
+function strangersToRegistry(context: Scene): readonly HostName[] {
+  const assessment = registry(context)
+  if (assessment?.census.database !== 'told') return []
+  return (context.topology.dtr?.replicas ?? [])
+    .filter(
+      ({ id, host }) =>
+        !context.lost.includes(host) && !assessment.census.members.some(member => member.id === id),
+    )
     .map(({ host }) => host)
 }
 
-/** Struck managers one after another, then whoever else of the playbook is not among the nodes. */
+/** Rejoins the removed managers one at a time, then all other nodes that are missing from the swarm. */
 function nodesRejoin(lost: readonly HostName[]): Play {
   return context => {
     const { facts, after } = context
@@ -80,13 +82,13 @@ function nodesRejoin(lost: readonly HostName[]): Play {
     if (!spec) return []
     const section = sectionOf(topology)
     const asDeclared = section === 'ucp' ? managersAsDeclared : swarmAsDeclared
-    const struck = struckManagers({ topology: context.topology, facts, lost })
+    const removed = struckManagers({ topology: context.topology, facts, lost })
     const through = founder(spec, facts)
     const steps: Step[] = []
-    struck.forEach((host, i) => {
+    removed.forEach((host, i) => {
       const step = comesBack({ topology, host: through }, host, i === 0 ? after : [steps.at(-1)?.id ?? ''])
-      // Whatever starts them by itself: before the first one's turn all the others are off.
-      const off = i === 0 ? struck.slice(1).map(halt) : []
+      // Stop the other removed managers before the first one rejoins, in case they were started automatically.
+      const off = i === 0 ? removed.slice(1).map(halt) : []
       steps.push({ ...step, run: [...off, ...step.run] })
     })
     const last = steps.at(-1)
@@ -95,17 +97,17 @@ function nodesRejoin(lost: readonly HostName[]): Play {
         ...context,
         topology: {
           ...topology,
-          [section]: { ...spec, managers: spec.managers.filter(host => !struck.includes(host)) },
+          [section]: { ...spec, managers: spec.managers.filter(host => !removed.includes(host)) },
         },
         after: last ? [last.id] : after,
       }),
       [`${section}.joinManager`, `${section}.joinWorker`],
     )
-    // A worker that was struck off still believes in its old place, and nobody joins from there.
+    // A removed worker must leave its old swarm before it can join again.
     const listed = nodesSeen(spec, facts).map(node => node.hostname)
     const cleared = (step: Step): Step => {
       const wasOurs = knowsOurs(topology, step.host, facts)
-      // One that is at work in a swarm of others is not taken away from it.
+      // Never take a worker away from an unrelated swarm.
       const atWork: Check = { fact: 'docker.swarm', host: step.host, is: { worker: false } }
       const others = step.requires.filter(({ fact, host }) => fact !== atWork.fact || host !== step.host)
       return {
@@ -119,62 +121,62 @@ function nodesRejoin(lost: readonly HostName[]): Play {
   }
 }
 
-/** Members that have stopped are started; who is none is cleared of what it holds and joins. */
+/** Starts stopped members. Replicas that are no longer members are wiped and joined again. */
 function replicasRejoin(lost: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
     const wanted = wantedOf(remaining(topology, lost))
     if (!wanted) return []
-    const made = makings(wanted, facts)
-    const { census } = made.intent
+    const context = makings(wanted, facts)
+    const { census } = context.intent
     const steps: Step[] = []
     const needs = () => {
       const last = steps.at(-1)
       return last ? [last.id] : after
     }
     for (const replica of wanted.dtr.replicas) {
-      if (replica === made.donor) continue
-      const known = census.members.some(one => one.id === replica.id)
-      steps.push(known ? start(made, replica, needs()) : join(made, replica, needs(), false, true))
+      if (replica === context.donor) continue
+      const known = census.members.some(member => member.id === replica.id)
+      steps.push(known ? start(context, replica, needs()) : join(context, replica, needs(), false, true))
     }
-    return [...steps, whole(made, needs())]
+    return [...steps, whole(context, needs())]
   }
 }
 
-/** A site that was let go of comes back. */
+/** Rejoins the hosts of a site that was declared lost and is reachable again. */
 export const siteRejoin: Recipe = {
   name: 'site-rejoin',
-  title: 'A site that was let go of comes back',
-  when: 'Hosts answer again that the managers struck off, or replicas that the registry let go of, while both go on without them.',
+  title: 'A site that was declared lost is reachable again',
+  when: 'Hosts that were removed from the swarm or the registry are reachable again, and the cluster runs without them.',
   ladder: [
     'managers first, since their majority protects all that follows: one after another, its engine on, cleared of the old group, joined and healthy before the next is looked at; all others of them are off meanwhile',
     'workers and hosts of the registry: their engines on; they kept their place on the list, or join anew',
-    'replicas: cleared of the registry that is no more, then joined, one at a time',
+    'replicas: delete their old registry data, then join them one at a time',
     'new backups of everything',
   ],
   source:
     'dockerpac/dr, 10 to 12, with managers before replicas (inferred: quorum protects the later steps); docker/docs ee/admin/disaster-recovery.md',
   includes: ['ucp-manager-loss', 'dtr-node-loss', 'dtr-replica-loss'],
-  applies: scene => {
-    const state = managers(scene)
+  applies: context => {
+    const state = managers(context)
     if (state !== 'healthy' && state !== 'degraded')
       return [
-        notThis('site-rejoin', 'there are no managers with a leader to come back to', ['ucp', 'managers']),
+        notThis('site-rejoin', 'the swarm has no leader, so no host can rejoin it', ['ucp', 'managers']),
       ]
-    const struck = struckManagers(scene)
-    const strangers = strangersToRegistry(scene)
-    if (struck.length === 0 && strangers.length === 0 && struckWorkers(scene).length === 0)
-      return [notThis('site-rejoin', 'no host is there that was let go of')]
-    // Two of them at work at once may already act for the group that was: then their turn has to come at once.
-    const up = struck.filter(host => swarmSays(scene.facts, host, 'manager') === true)
+    const removed = struckManagers(context)
+    const strangers = strangersToRegistry(context)
+    if (removed.length === 0 && strangers.length === 0 && struckWorkers(context).length === 0)
+      return [notThis('site-rejoin', 'no reachable host was removed from the swarm or the registry')]
+    // Two running old managers may form a quorum of the old cluster, so warn the operator.
+    const up = removed.filter(host => swarmSays(context.facts, host, 'manager') === true)
     return [
-      ...joinsHalfWay(scene),
+      ...joinsHalfWay(context),
       ...(up.length > 1
         ? [
             find(
               'RB0865',
               ['ucp', 'managers'],
               `${names(up)} run at once and believe in the old group of managers: the first step stops all but one`,
-              'better stop their engines by hand now, all but one: systemctl stop docker.socket docker',
+              'stop Docker on all but one of these hosts now: systemctl stop docker.socket docker',
             ),
           ]
         : []),
@@ -187,12 +189,12 @@ export const siteRejoin: Recipe = {
           part.of === 'docker'
             ? {
                 ...part,
-                // An old manager is started in its own turn only.
+                // A removed manager is started only by its own rejoin step.
                 play: (context: Context) => {
-                  const struck = struckManagers({ ...context, lost })
+                  const removed = struckManagers({ ...context, lost })
                   return part
                     .play(context)
-                    .filter(({ kind, host }) => kind !== 'docker.start' || !struck.includes(host))
+                    .filter(({ kind, host }) => kind !== 'docker.start' || !removed.includes(host))
                 },
               }
             : part.of === 'ucp' || part.of === 'swarm'

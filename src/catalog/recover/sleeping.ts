@@ -10,45 +10,43 @@ import { wantedOf } from '../dtr/questions.ts'
 import { swarmIn } from '../swarm/swarmIn.ts'
 import { nodesSeen } from '../ucp/leavers.ts'
 
-/** A replica of DTR whose containers are on a host, whether the playbook names it or not. */
+/** A DTR replica that has containers on a host, whether or not the playbook lists it. */
 export interface FoundReplica {
   readonly id: string
   readonly host: HostName
   readonly version: string
   readonly httpsPort?: number
   readonly running: boolean
-  /** True if it has all of its containers. */
+  /** True if the replica has all of its containers. */
   readonly complete: boolean
 }
 
-/**
- * Hosts whose stopped engines keep the swarm or DTR from listing its members. Empty if both can: a plan then knows what it starts.
- * Hosts that a working swarm has struck off are left out, since they must not return by themselves.
- */
+/** Returns the stopped Docker Engines that must start before the swarm and DTR can list their members. */
 export function findNeededSleepers(topology: Topology, facts: Facts): readonly Sleeper[] {
   const spec = swarmIn(topology)
-  // A manager that has left the playbook stays off: with another old one it could form a majority of its own.
+  // A manager that left the playbook stays off, because it could form a second quorum with another old manager.
   const sleepers = findSleepers(topology, facts).filter(
-    one => topology.docker.hosts.includes(one.host) || (!one.manager && findReplicasOn(one).length > 0),
+    engine =>
+      topology.docker.hosts.includes(engine.host) || (!engine.manager && findReplicasOn(engine).length > 0),
   )
   if (!spec || sleepers.length === 0) return []
   if (leading(spec.managers, facts).length === 0)
-    return sleepers.some(one => one.manager || !one.readable) ? sleepers : []
+    return sleepers.some(engine => engine.manager || !engine.readable) ? sleepers : []
   const wanted = wantedOf(topology)
   const database = wanted && membersOf(wanted, facts).database
   const nodes = nodesSeen(spec, facts).map(node => node.hostname)
   const listed = sleepers.filter(({ host }) => nodes.includes(host))
-  const mayHoldReplica = listed.some(one => !one.readable || findReplicasOn(one).length > 0)
+  const mayHoldReplica = listed.some(engine => !engine.readable || findReplicasOn(engine).length > 0)
   return database !== undefined && database !== 'told' && mayHoldReplica ? listed : []
 }
 
-/** Every replica on the hosts that answer: as running engines list them, and as stopped ones have them on disk. */
+/** Lists all replicas on reachable hosts, including those on the disks of stopped Docker Engines. */
 export function findReplicas(topology: Topology, facts: Facts): readonly FoundReplica[] {
   const wanted = wantedOf(topology)
   if (!wanted) return []
   const awake = membersOf(wanted, facts)
-    .carried.filter(one => one.containers > 0)
-    .map(one => ({ ...one, complete: one.half !== true }))
+    .carried.filter(replica => replica.containers > 0)
+    .map(replica => ({ ...replica, complete: replica.half !== true }))
   return [...awake, ...findNeededSleepers(topology, facts).flatMap(findReplicasOn)]
 }
 
@@ -63,7 +61,7 @@ function findReplicasOn({ host, containers }: Sleeper): readonly FoundReplica[] 
   })
 }
 
-/** Says that a plan cannot see the cluster, and refuses it unless the disks show the very cluster of the playbook. */
+/** Reports stopped Docker Engines: a warning if their disks match the playbook, otherwise an error. */
 export function findSleepingCluster(topology: Topology, facts: Facts): readonly Finding[] {
   const sleepers = findNeededSleepers(topology, facts)
   if (sleepers.length === 0) return []
@@ -83,7 +81,7 @@ function compareNodes(topology: Topology, facts: Facts, sleepers: readonly Sleep
   const { ucp, prune, absent } = topology
   const describe = (host: HostName): string | undefined => {
     const engine = answerTo(askEngine(topology, host), facts)
-    const sleeper = sleepers.find(one => one.host === host)
+    const sleeper = sleepers.find(engine => engine.host === host)
     if (engine === undefined) return undefined
     if (!sleeper) {
       const isOutside = engine?.running !== true || swarmSays(facts, host, 'state') === 'inactive'
@@ -106,7 +104,7 @@ function compareReplicas(topology: Topology, facts: Facts): readonly string[] {
   if (!dtr) return []
   const found = findReplicas(topology, facts)
   const others = found.flatMap(({ id, host, version, httpsPort, complete }) => {
-    const planned = dtr.replicas.find(one => one.id === id && one.host === host)
+    const planned = dtr.replicas.find(replica => replica.id === id && replica.host === host)
     if (!planned) return [`${host} has replica ${id}, which the playbook does not name`]
     if (!complete) return [`${host} has only a part of replica ${id}`]
     if (version !== dtr.version) return [`${host} has DTR ${version}`]
@@ -116,7 +114,7 @@ function compareReplicas(topology: Topology, facts: Facts): readonly string[] {
   })
   const missing = dtr.replicas.filter(
     ({ id, host }) =>
-      answerTo(askEngine(topology, host), facts) !== undefined && !found.some(one => one.id === id),
+      answerTo(askEngine(topology, host), facts) !== undefined && !found.some(replica => replica.id === id),
   )
   return [...others, ...missing.map(({ id, host }) => `${host} does not have replica ${id}`)]
 }

@@ -15,7 +15,7 @@ import type { Recipe } from './recipe.ts'
 import { under } from './under.ts'
 import { names, notThis } from './verdicts.ts'
 
-/** Hosts of replicas that looked into the storage and were refused. A new machine has no client for it yet. */
+/** Returns the replica hosts that cannot access the storage. New hosts are skipped: they have no client yet. */
 function refused(topology: Topology, facts: Facts): readonly HostName[] {
   return status(topology, facts).flatMap(({ state, host }) =>
     state === 'degraded' && host !== undefined && answerTo(askReplica({ host }), facts) !== null
@@ -24,12 +24,12 @@ function refused(topology: Topology, facts: Facts): readonly HostName[] {
   )
 }
 
-/** Replicas that do not answer well are restarted once the storage is proved, one after another; then the whole is seen. */
+/** Restarts unhealthy replicas one at a time, then verifies the cluster. */
 function restartUnwell(lost: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
     const wanted = wantedOf(remaining(topology, lost))
     if (!wanted) return []
-    const made = makings(wanted, facts)
+    const context = makings(wanted, facts)
     const steps: Step[] = []
     const needs = () => {
       const last = steps.at(-1)
@@ -37,17 +37,17 @@ function restartUnwell(lost: readonly HostName[]): Play {
     }
     for (const replica of wanted.dtr.replicas)
       if (answerTo(askPing(replica), facts)?.code !== 200) steps.push(restart(replica, needs()))
-    return [...steps, whole(made, needs())]
+    return [...steps, whole(context, needs())]
   }
 }
 
-/** The registry's storage is cut off, full or not to be written. */
+/** Recovers DTR after its storage was unreachable, full or read-only. */
 export const storageLoss: Recipe = {
   name: 'storage-loss',
-  title: "The registry's storage is lost, cut off or not to be written",
+  title: "The registry's storage is lost, unreachable or not writable",
   when: 'Replicas answer that they do not reach their storage, or hosts that look into it are refused. All replicas are unwell at once: no replica is removed for it.',
   ladder: [
-    'mend the storage itself: server, export, mount, firewall, space, keys; nothing of the registry is to be changed for that',
+    'repair the storage (server, export, mount, firewall, free space, keys); the registry itself needs no change',
     'each host writes its marker and sees those of all others again, which is also the proof that it can be written: until then the recipe stops here and says what each host was told',
     'replicas that do not get well by themselves are restarted, one after another, so that they mount anew',
     'an image is pushed and pulled by digest through every replica (`runbook apply`, section of the check)',
@@ -57,8 +57,8 @@ export const storageLoss: Recipe = {
   source: 'docker/docs ee/dtr/admin/configure/external-storage/nfs.md, use-a-load-balancer.md',
   beyondApply: true,
   applies: ({ topology, facts, lost }) => {
-    const bare = remaining(topology, lost)
-    if (!wantedOf(bare))
+    const remainingTopology = remaining(topology, lost)
+    if (!wantedOf(remainingTopology))
       return [
         notThis(
           'storage-loss',
@@ -68,15 +68,18 @@ export const storageLoss: Recipe = {
           ['dtr'],
         ),
       ]
-    if (bare.storage.kind === 'local')
-      return [notThis('storage-loss', 'each replica has a disk of its own', ['storage'])]
-    const [cut, told] = [withoutStorage(bare, facts), refused(bare, facts)]
-    return cut.length > 0 || told.length > 0
+    if (remainingTopology.storage.kind === 'local')
+      return [notThis('storage-loss', 'the replicas use local disks, not shared storage', ['storage'])]
+    const [cutOffReplicas, deniedHosts] = [
+      withoutStorage(remainingTopology, facts),
+      refused(remainingTopology, facts),
+    ]
+    return cutOffReplicas.length > 0 || deniedHosts.length > 0
       ? []
       : [
           notThis(
             'storage-loss',
-            `${names(bare.dtr?.replicas.map(({ host }) => host) ?? [])} do not say that their storage is away`,
+            `${names(remainingTopology.dtr?.replicas.map(({ host }) => host) ?? [])} report no storage failure`,
             ['storage'],
           ),
         ]

@@ -3,22 +3,19 @@ import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { askData } from '../dtr/lossFacts.ts'
 import { askReplica, stateOf, type Wanted } from '../dtr/questions.ts'
 
-/** A replica of the playbook whose host carries its database. */
+/** A playbook replica whose host still has its database volume. */
 export interface Survivor {
   readonly replica: ReplicaSpec
-  /** When its database was last written, in seconds since 1970 by the minute; undefined: could not be told. */
+  /** Unix time of the last database write, rounded down to the minute; undefined if unknown. */
   readonly writtenSeconds: number | undefined
   readonly running: boolean
 }
 
-/**
- * Who could be kept, best first: the newest data; where that is equal to the minute or could not be told, one that runs; then the order
- * of the playbook. The members' own reports would tell better, but a registry without its majority does not give them.
- */
+/** Ranks the replicas that a repair could keep: newest data first, then running ones, then playbook order. */
 export function survivors({ dtr }: Wanted, facts: Facts): readonly Survivor[] {
   const found = dtr.replicas.flatMap((replica): readonly Survivor[] => {
     const data = answerTo(askData(replica), facts)
-    // A host that carries volumes of it and no database holds nothing that could be kept.
+    // Skip replicas that have no database volume.
     if (!answerTo(askReplica(replica), facts)?.[replica.id] || data === null) return []
     const running = stateOf(replica, facts) === 'running'
     return [{ replica, writtenSeconds: data?.writtenSeconds, running }]
@@ -28,10 +25,11 @@ export function survivors({ dtr }: Wanted, facts: Facts): readonly Survivor[] {
   )
 }
 
-/** The best of them was chosen for want of anything better: another one is as new to the minute, or nobody knows how new one is. */
+/** True if another survivor's data is as new as the best survivor's, or of unknown age. */
 export function isTie([first, ...others]: readonly Survivor[]): boolean {
   const isKnown = ({ writtenSeconds }: Survivor): boolean => writtenSeconds !== undefined
   return (
-    first !== undefined && others.some(one => !isKnown(one) || one.writtenSeconds === first.writtenSeconds)
+    first !== undefined &&
+    others.some(replica => !isKnown(replica) || replica.writtenSeconds === first.writtenSeconds)
   )
 }

@@ -17,11 +17,11 @@ const needsBackup = (recipe: Recipe['name']) => () => [
     'RB0866',
     [],
     `${recipe} restores a backup`,
-    'runbook backup list FILE names the sets; runbook restore FILE plans from one',
+    'list the backups with `runbook backup list FILE`, then restore one with `runbook restore FILE`',
   ),
 ]
 
-/** The registry is lost with its last replica. Its steps are those of `restore`, which reads a set first. */
+/** Describes the loss of all DTR replicas. The recovery steps come from `runbook restore`. */
 export const registryTotalLoss: Recipe = {
   name: 'dtr-total-loss',
   title: 'The registry is lost with its last replica',
@@ -33,19 +33,21 @@ export const registryTotalLoss: Recipe = {
   ],
   source: 'docker/docs ee/dtr/admin/disaster-recovery/restore-from-backup.md',
   restores: true,
-  applies: scene => {
-    const wanted = wantedOf(remaining(scene.topology, scene.lost))
-    const seen = registry(scene)
-    if (!wanted || !seen) return [notThis('dtr-total-loss', 'the playbook has no registry', ['dtr'])]
-    const state = managers(scene)
+  applies: context => {
+    const wanted = wantedOf(remaining(context.topology, context.lost))
+    const assessment = registry(context)
+    if (!wanted || !assessment) return [notThis('dtr-total-loss', 'the playbook has no registry', ['dtr'])]
+    const state = managers(context)
     if (state !== 'healthy' && state !== 'degraded')
       return [
         notThis('dtr-total-loss', 'the managers have no leader: the order is swarm, UCP, registry', ['ucp']),
       ]
-    const held = survivors(wanted, scene.facts).map(({ replica }) => replica.host)
-    return held.length === 0 && seen.diagnosis.verdict !== 'healthy' && seen.diagnosis.verdict !== 'degraded'
+    const survivorHosts = survivors(wanted, context.facts).map(({ replica }) => replica.host)
+    return survivorHosts.length === 0 &&
+      assessment.diagnosis.verdict !== 'healthy' &&
+      assessment.diagnosis.verdict !== 'degraded'
       ? []
-      : [notThis('dtr-total-loss', `${names(held)} hold the database of a replica`, ['dtr'])]
+      : [notThis('dtr-total-loss', `${names(survivorHosts)} hold the database of a replica`, ['dtr'])]
   },
   products: lost =>
     under(
@@ -58,7 +60,7 @@ export const registryTotalLoss: Recipe = {
     ),
 }
 
-/** The open registry's storage has no images any more. Its members are no loss: whoever is gone comes back by `apply`. */
+/** Describes the loss of all images of the open-source registry. The steps come from `runbook restore`. */
 export const openTotalLoss: Recipe = {
   name: 'registry-total-loss',
   title: 'The images of the open registry are lost',
@@ -72,10 +74,10 @@ export const openTotalLoss: Recipe = {
   restores: true,
   applies: ({ topology, facts, lost }) => {
     const { name } = openTotalLoss
-    const bare = remaining(topology, lost)
-    if (!bare.registry) return [notThis(name, "the playbook has no 'registry'", ['registry'])]
-    const question = askImages(bare)
-    // Of a bucket only its owner can tell.
+    const remainingTopology = remaining(topology, lost)
+    if (!remainingTopology.registry) return [notThis(name, "the playbook has no 'registry'", ['registry'])]
+    const question = askImages(remainingTopology)
+    // A bucket cannot be inspected from here, so the recipe is allowed for object stores.
     return question === undefined || answerTo(question, facts) === null
       ? []
       : [notThis(name, `${question.host} sees images in the storage, or could not look`, ['storage'])]
@@ -98,7 +100,7 @@ export const openTotalLoss: Recipe = {
     ),
 }
 
-/** The swarm is lost with the last manager, and UCP where it was on it. */
+/** Builds the recipe for the loss of all swarm managers. */
 function totalLossIn(section: ReturnType<typeof sectionOf>): Recipe {
   const name = `${section}-total-loss` as const
   const isUcp = section === 'ucp'
@@ -110,7 +112,7 @@ function totalLossIn(section: ReturnType<typeof sectionOf>): Recipe {
       ? [
           'start the engine of any manager whose disk is there: then it is ucp-quorum-loss',
           'restore in this order: swarm on a host of the address it was backed up from, UCP of the same version, managers and workers, then the registry (`runbook restore`)',
-          'client bundles of before are good for nothing on a new swarm; new backups',
+          'old client bundles do not work on the new swarm, so download new ones; take new backups',
         ]
       : [
           'start the engine of any manager whose disk is there: then it is swarm-quorum-loss',
@@ -119,13 +121,13 @@ function totalLossIn(section: ReturnType<typeof sectionOf>): Recipe {
         ],
     source: 'docker/docs ee/admin/restore/*',
     restores: true,
-    applies: scene => {
-      const other = otherSection(scene, section, name)
-      if (other.length > 0) return other
-      if (!swarmIn(scene.topology)) return [notThis(name, 'the playbook has no managers', [section])]
-      const halted = haltedNodes(scene.topology, scene.facts)
+    applies: context => {
+      const mismatch = otherSection(context, section, name)
+      if (mismatch.length > 0) return mismatch
+      if (!swarmIn(context.topology)) return [notThis(name, 'the playbook has no managers', [section])]
+      const halted = haltedNodes(context.topology, context.facts)
       if (halted.length > 0) return halted
-      const standing = standingManagers(scene)
+      const standing = standingManagers(context)
       return standing.length === 0
         ? []
         : [

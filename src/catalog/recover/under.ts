@@ -9,14 +9,14 @@ import type { Play, Product } from '../product.ts'
 import { recoverPages } from './pages.ts'
 import type { Recipe } from './recipe.ts'
 
-/** The step with engines of whatever version: a recovery upgrades none, and would wait in vain for one that the playbook says and nobody has installed yet. */
+/** Removes Docker Engine version checks from a step. A recovery never upgrades, so they might never pass. */
 function withAnyEngine(step: Step): Step {
   if (step.kind === 'docker.install') return step
   const drop = (name: string, value: unknown): unknown => (name === 'asWanted' ? undefined : value)
   return JSON.parse(JSON.stringify(step), drop) as Step
 }
 
-/** What one product does under a recipe. */
+/** One product's role in a recovery recipe. */
 export interface Part {
   readonly of: string
   readonly play: Play
@@ -25,10 +25,7 @@ export interface Part {
   readonly findings?: (topology: Topology, facts: Facts) => readonly Finding[]
 }
 
-/**
- * The products under a recipe: in order of need, as always. The last one of them also says whether the recipe fits, so that a survey
- * of these products is all that is needed to plan, refuse or go on.
- */
+/** Returns all products with their plays replaced by `parts`. The last part also reports whether the recipe applies. */
 export function under(
   parts: readonly Part[],
   applies: Recipe['applies'],
@@ -38,7 +35,7 @@ export function under(
   return products.map(product => {
     const part = parts.find(({ of }) => of === product.name)
     if (!part) return idle(product)
-    const also = product.name === last
+    const isLastPart = product.name === last
     return {
       ...idle(product),
       wanted: () => true,
@@ -47,7 +44,7 @@ export function under(
       quorums: part.quorums ?? (() => []),
       findings: (topology, facts) => [
         ...(part.findings?.(topology, facts) ?? []),
-        ...(also ? settle(topology, recoverPages, applies({ topology, facts, lost })) : []),
+        ...(isLastPart ? settle(topology, recoverPages, applies({ topology, facts, lost })) : []),
       ],
     }
   })

@@ -15,7 +15,7 @@ import { nodesSeen } from '../ucp/leavers.ts'
 import { find } from './pages.ts'
 import type { RecipeName, Scene } from './recipe.ts'
 
-/** What the registry is, with all its members; undefined when the playbook wants none. */
+/** Returns DTR's members and overall state; undefined if the playbook has no DTR. */
 export function registry({ topology, facts }: Scene):
   | {
       readonly diagnosis: Diagnosis
@@ -24,21 +24,20 @@ export function registry({ topology, facts }: Scene):
   | undefined {
   const wanted = wantedOf(topology)
   if (!wanted) return undefined
-  const census = membersOf(wanted, facts)
-  return { census, diagnosis: diagnose(census) }
+  const membership = membersOf(wanted, facts)
+  return { census: membership, diagnosis: diagnose(membership) }
 }
 
-/**
- * Replicas that a recipe would join to a registry of two versions. Nobody joins before an upgrade that broke off has ended, and only `apply`
- * ends it: it takes lost members out first, and joins them afterwards.
- */
-export function joinsHalfWay(scene: Scene): readonly Finding[] {
-  const { census } = registry(scene) ?? {}
+/** Refuses joins during an interrupted upgrade. Only `runbook apply` can finish the upgrade. */
+export function joinsHalfWay(context: Scene): readonly Finding[] {
+  const { census } = registry(context) ?? {}
   if (census?.mixed !== true || census.database !== 'told') return []
   const stays = (id: string): boolean =>
-    census.members.some(one => one.id === id && (one.state === 'healthy' || one.state === 'stopped'))
-  const joining = (scene.topology.dtr?.replicas ?? []).filter(
-    ({ id, host }) => !scene.lost.includes(host) && !stays(id),
+    census.members.some(
+      member => member.id === id && (member.state === 'healthy' || member.state === 'stopped'),
+    )
+  const joining = (context.topology.dtr?.replicas ?? []).filter(
+    ({ id, host }) => !context.lost.includes(host) && !stays(id),
   )
   if (joining.length === 0) return []
   return [
@@ -51,84 +50,77 @@ export function joinsHalfWay(scene: Scene): readonly Finding[] {
   ]
 }
 
-/** One word for the group of managers, by what those of them say that were asked. */
 export function managers({ topology, facts }: Scene): ProductHealth['state'] {
   return swarmIn(topology) ? swarmVerdict(topology, facts).state : 'absent'
 }
 
-/**
- * The playbook without the managers and replicas that it adds and that were never there: the others do not know them, and their hosts
- * say that they carry nothing of a cluster.
- */
-export function withoutNewcomers(scene: Scene): Topology {
-  const { topology, facts } = scene
+/** Removes managers and replicas that have never joined from the topology, so that they do not count as lost. */
+export function withoutNewcomers(context: Scene): Topology {
+  const { topology, facts } = context
   const { ucp, swarm, dtr } = topology
   const spec = swarmIn(topology)
   const nodes = spec ? nodesSeen(spec, facts) : []
   const isNewManager = (host: HostName): boolean => {
-    const node = nodes.find(one => one.hostname === host)
+    const node = nodes.find(node => node.hostname === host)
     return node === undefined
       ? nodes.length > 0 && (swarmSays(facts, host, 'state') === 'inactive' || neverLetIn(facts, host))
       : node.role === 'worker' && seenAs(node) === 'up'
   }
-  const { census } = registry(scene) ?? {}
+  const { census } = registry(context) ?? {}
   const isNewReplica = ({ id, host }: ReplicaSpec): boolean =>
     census?.database === 'told' &&
-    !census.members.some(one => one.id === id) &&
-    !census.carried.some(one => one.host === host) &&
+    !census.members.some(member => member.id === id) &&
+    !census.carried.some(replica => replica.host === host) &&
     answerTo(askReplica({ host }), facts) !== undefined
   return {
     ...topology,
     ...(ucp && { ucp: { ...ucp, managers: ucp.managers.filter(host => !isNewManager(host)) } }),
     ...(swarm && { swarm: { ...swarm, managers: swarm.managers.filter(host => !isNewManager(host)) } }),
-    ...(dtr && { dtr: { ...dtr, replicas: dtr.replicas.filter(one => !isNewReplica(one)) } }),
+    ...(dtr && { dtr: { ...dtr, replicas: dtr.replicas.filter(replica => !isNewReplica(replica)) } }),
   }
 }
 
-/**
- * Managers of the playbook that the others call down or do not list as managers, or that are given up, as long as the others have a majority. One that is
- * locked, in error or on its way back is not lost.
- */
+/** Returns the managers that are declared lost, down or unlisted. Locked or failed managers do not count. */
 export function lostManagers({ topology, facts, lost }: Scene): readonly HostName[] {
   const spec = swarmIn(topology)
-  const seen = spec ? nodesSeen(spec, facts) : []
-  if (!spec || seen.length === 0) return []
+  const nodes = spec ? nodesSeen(spec, facts) : []
+  if (!spec || nodes.length === 0) return []
   return spec.managers.filter(
     host =>
       lost.includes(host) ||
       (haltedAs(facts, host) === undefined &&
-        !seen.some(node => node.hostname === host && node.role === 'manager' && seenAs(node) !== 'down')),
+        !nodes.some(node => node.hostname === host && node.role === 'manager' && seenAs(node) !== 'down')),
   )
 }
 
-/** Nodes of the playbook that are given up, or that the swarm lists as down or not at all; none where nobody can say. Locked or in error is not lost. */
-export function lostNodes({ topology, facts, lost }: Scene, of: readonly HostName[]): readonly HostName[] {
+/** Returns the given hosts that are declared lost, down or unlisted. Empty if the node list is unavailable. */
+export function lostNodes({ topology, facts, lost }: Scene, hosts: readonly HostName[]): readonly HostName[] {
   const { ucp } = topology
   if (!ucp) return []
-  const seen = nodesSeen(ucp, facts)
-  if (seen.length === 0) return []
-  return of.filter(
+  const nodes = nodesSeen(ucp, facts)
+  if (nodes.length === 0) return []
+  return hosts.filter(
     host =>
       lost.includes(host) ||
       (haltedAs(facts, host) === undefined &&
-        !seen.some(node => node.hostname === host && seenAs(node) !== 'down')),
+        !nodes.some(node => node.hostname === host && seenAs(node) !== 'down')),
   )
 }
 
-/** An engine is there on a host that answers, and does not run. Undefined: it could not be told. */
+/** True if Docker Engine is installed on the host but stopped; undefined if unknown. */
 export function engineIsDown({ topology, facts }: Scene, host: HostName): boolean | undefined {
-  const seen = answerTo(askEngine(topology, host), facts)
-  return seen === undefined ? undefined : seen?.running === false
+  const engine = answerTo(askEngine(topology, host), facts)
+  return engine === undefined ? undefined : engine?.running === false
 }
 
-/** Managers of the playbook that are not given up and say that they belong to a swarm as managers. */
+/** Returns the playbook's managers that are not lost and still have the manager role. */
 export function standingManagers({ topology, facts, lost }: Scene): readonly HostName[] {
   return (swarmIn(topology)?.managers ?? []).filter(
     host => !lost.includes(host) && swarmSays(facts, host, 'manager') === true,
   )
 }
 
-/** Why a recipe for swarms of this section is none for the playbook; nothing: it may be. */
+/** Rejects a recipe for UCP if the playbook has a plain swarm, and vice versa. */
 export function otherSection(
   { topology }: Scene,
   section: ReturnType<typeof sectionOf>,
@@ -138,17 +130,16 @@ export function otherSection(
   return isOther ? [notThis(recipe, `the playbook has no '${section}'`, [section])] : []
 }
 
-/** That it is not this recipe, as a finding. `seen`: what the hosts show instead. */
-export function notThis(recipe: RecipeName, seen: string, path: Finding['path'] = []): Finding {
+/** Creates the finding that a recipe does not match the hosts' state. */
+export function notThis(recipe: RecipeName, reason: string, path: Finding['path'] = []): Finding {
   return find(
     'RB0862',
     path,
-    `${recipe} is not what the hosts show: ${seen}`,
+    `${recipe} is not what the hosts show: ${reason}`,
     'runbook recover FILE lists the recipes and marks the one that fits',
   )
 }
 
-/** 'd2, d3', or 'none'. */
-export function names(list: readonly string[]): string {
-  return list.length === 0 ? 'none' : list.join(', ')
+export function names(hosts: readonly string[]): string {
+  return hosts.length === 0 ? 'none' : hosts.join(', ')
 }

@@ -6,65 +6,71 @@ import type { Making } from './converge.ts'
 import { section as ownSection } from './ready.ts'
 import { common, inTurn } from './reconfigure.ts'
 
-/** All of it under one heading, so that a reader meets the steps in their order. */
+/** A shared heading keeps these steps together and in order in the printed plan. */
 const section = "Another authority for UCP's certificates"
 
 type Make = (needs: readonly StepId[]) => Step
 
-/**
- * Another manager for the registry to ask, where its own is to leave. Or certificates of another authority for UCP's managers, in an order in
- * which the registry always asks a manager that it trusts (`Renewal`): each step can be undone, and in the order back the same holds.
- */
-export function authority(making: Making): readonly Make[] {
-  const { renewal, losesItsManager } = making.intent
-  const { certificates } = making.ucp
+/** Plans the steps that keep DTR's logins working while its UCP manager is removed or UCP changes its CA. */
+export function authority(context: Making): readonly Make[] {
+  const { renewal, losesItsManager } = context.intent
+  const { certificates } = context.ucp
   if (!renewal)
     return losesItsManager
-      ? [needs => ({ ...tell(making, making.run.manager)(needs), section: ownSection })]
+      ? [needs => ({ ...tell(context, context.run.manager)(needs), section: ownSection })]
       : []
   if ('why' in renewal || !certificates) return []
-  const { topology, ucp, facts } = making
+  const { topology, ucp, facts } = context
   const { asks, detour, first, then } = renewal
   const renew =
     (host: HostName, asked: HostName): Make =>
     needs => {
       const step = recertify(topology, ucp, certificates, facts, host, needs)
-      return { ...step, section, requires: [...step.requires, isAsked(making, asked)] }
+      return { ...step, section, requires: [...step.requires, isAsked(context, asked)] }
     }
   return [
-    ...(detour ? [tell(making, asks)] : []),
+    ...(detour ? [tell(context, asks)] : []),
     ...first.map(host => renew(host, asks)),
-    ...(then ? [tell(making, then.ask, asks), renew(then.last, then.ask)] : []),
+    ...(then ? [tell(context, then.ask, asks), renew(then.last, then.ask)] : []),
   ]
 }
 
-function isAsked(making: Making, manager: HostName): Check {
-  return { ...askAsked(making, making.donor), is: { manager } }
+function isAsked(context: Making, manager: HostName): Check {
+  return { ...askAsked(context, context.donor), is: { manager } }
 }
 
-/** Has the registry ask another manager, and trust the authority that this one serves. `before`: the manager to go back to. */
-function tell(making: Making, manager: HostName, before?: HostName): Make {
-  const { donor, wanted, run } = making
-  const at = (host: HostName): Making => ({
-    ...making,
+/** Points DTR's logins at `manager` and trusts that manager's CA. An undo returns to `before`. */
+function tell(context: Making, manager: HostName, previousManager?: HostName): Make {
+  const { donor, wanted, run } = context
+  const contextFor = (host: HostName): Making => ({
+    ...context,
     dtr: wanted.dtr,
     run: { ...run, dtr: wanted.dtr, manager: host },
   })
-  const ops = (host: HostName) => inTurn(at(host), reconfigureCommand(at(host).run, donor, []))
-  const step = common(at(manager), [])
+  const ops = (host: HostName) =>
+    inTurn(contextFor(host), reconfigureCommand(contextFor(host).run, donor, []))
+  const step = common(contextFor(manager), [])
   return needs => ({
     ...step,
     section,
     needs,
-    id: `dtr.reconfigure@${donor.host}:${before === undefined ? 'one-manager' : 'authority'}`,
-    title: `Make the registry check logins with UCP on ${manager}${before === undefined ? '' : ', and trust the authority of its new certificate'}`,
+    id: `dtr.reconfigure@${donor.host}:${previousManager === undefined ? 'one-manager' : 'authority'}`,
+    title: `Make the registry check logins with UCP on ${manager}${previousManager === undefined ? '' : ', and trust the authority of its new certificate'}`,
     run: ops(manager),
-    // What comes later may have it ask another manager: that it asks one by its own address is what lasts.
+    // A later step may switch managers again, so the first switch only promises a direct manager address.
     goal: [
-      before === undefined ? { ...askAsked(making, donor), is: { direct: true } } : isAsked(making, manager),
+      previousManager === undefined
+        ? { ...askAsked(context, donor), is: { direct: true } }
+        : isAsked(context, manager),
     ],
-    ...(before === undefined
+    ...(previousManager === undefined
       ? {}
-      : { undo: { goal: [isAsked(making, before)], run: ops(before), withinSeconds: step.withinSeconds } }),
+      : {
+          undo: {
+            goal: [isAsked(context, previousManager)],
+            run: ops(previousManager),
+            withinSeconds: step.withinSeconds,
+          },
+        }),
   })
 }

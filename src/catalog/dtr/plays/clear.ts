@@ -5,7 +5,7 @@ import { clearScript } from '../scripts.ts'
 import type { Making } from './converge.ts'
 import { lane, section } from './ready.ts'
 
-/** The container of a bootstrapper's run that has ended: its name would make the next run fail. Its log's end is shown first. */
+/** Builds the step that removes an exited dtr-phase2 container, whose name would block the next installer run. */
 export function clear(_making: Making, replica: Pick<ReplicaSpec, 'host'>, needs: readonly StepId[]): Step {
   return {
     id: `dtr.clear@${replica.host}`,

@@ -34,11 +34,12 @@ import { upgrade } from './upgrade.ts'
 import { whole } from './verify.ts'
 
 /**
- * From the registry that is there to the one that is declared, never two bootstrappers at a time, each step through its health gate:
- * what has stopped comes back; what is broken goes, always before anything joins (split brain); the first replica all others join
- * through, its object storage while the registry is still empty, the joins; then the members that left the playbook go, so that the
- * margin never drops for a move; then versions, settings, and the whole.
- * Facts choose the means: which donor, which version's bootstrapper, which of these there is anything to do for.
+ * Plans the steps that bring the registry to the playbook's state, one installer run at a time:
+ * 1. Start stopped replicas.
+ * 2. Remove broken members. Joining first could cause a split brain.
+ * 3. Install the first replica, set its object storage, and join the others.
+ * 4. Remove members that left the playbook. Doing so after the joins preserves redundancy.
+ * 5. Upgrade, reconfigure and verify.
  */
 export const converge: Play = given => {
   const facts = climbOf(given.topology, given.facts)?.facts ?? given.facts
@@ -55,128 +56,135 @@ export const converge: Play = given => {
     const last = steps.at(-1)
     return last ? [last.id] : context.after
   }
-  const isGoing = (id: string): boolean => intent.broken.some(one => one.id === id)
-  const comesBack = (id: string): boolean => wanted.dtr.replicas.some(one => one.id === id)
-  // Stopped members come back before anything else: a join wants every member healthy.
-  // One that runs and is not well is started too, which waits for it and changes nothing else.
+  const isGoing = (id: string): boolean => intent.broken.some(member => member.id === id)
+  const comesBack = (id: string): boolean => wanted.dtr.replicas.some(replica => replica.id === id)
+  // A join needs every member healthy. Starting a running but unhealthy member only waits for its health.
   const isMember = (id: string, state: SeenMember['state']): boolean =>
-    intent.census.members.some(one => one.id === id && one.state === state)
-  const stopped = wanted.dtr.replicas.filter(one => {
-    const state = stateOf(one, context.facts)
+    intent.census.members.some(member => member.id === id && member.state === state)
+  const stopped = wanted.dtr.replicas.filter(replica => {
+    const state = stateOf(replica, context.facts)
     const { database, strays } = intent.census
-    // What the database does not know is none of its members, however it looks on its host.
-    if (isGoing(one.id) || strays.some(stray => stray.id === one.id)) return false
-    if (intent.moved.some(moved => moved.id === one.id)) return false
-    // No start helps who does not reach the store.
-    if (intent.unstored.includes(one.id)) return false
-    // What an interrupted run of ours left is cleared and made anew, not started.
-    const ours = answerTo(askMark(one), context.facts)?.ours
-    if (ours && !intent.census.members.some(seen => seen.id === one.id)) return false
-    // Its whole engine is off, and is started before: a replica comes back with it. Where nobody names the members, any may be one.
+    // Do not start replicas that will be removed or are not database members.
+    if (isGoing(replica.id) || strays.some(stray => stray.id === replica.id)) return false
+    if (intent.moved.some(moved => moved.id === replica.id)) return false
+    // A start cannot fix an unreachable object store.
+    if (intent.idsWithoutStorage.includes(replica.id)) return false
+    // Leftovers of an interrupted install or join are recreated instead of started.
+    const ours = answerTo(askMark(replica), context.facts)?.ours
+    if (ours && !intent.census.members.some(member => member.id === replica.id)) return false
+    // Without a member list, any host with a stopped Docker Engine may hold a member.
     const isThere = database !== 'told' && intent.census.carried.some(({ containers }) => containers > 0)
-    const isOff = isThere && engineIsOff(wanted.topology, context.facts, one.host)
-    if (state === 'stopped' || isMember(one.id, 'stopped') || isOff) return true
-    return state === 'running' && (isMember(one.id, 'failed') || !['told', 'silent'].includes(database))
+    const isOff = isThere && engineIsOff(wanted.topology, context.facts, replica.host)
+    if (state === 'stopped' || isMember(replica.id, 'stopped') || isOff) return true
+    return state === 'running' && (isMember(replica.id, 'failed') || !['told', 'silent'].includes(database))
   })
   for (const host of usedHosts(wanted.topology).sort())
     if (answerTo(askHelper({ host }), context.facts)?.left) add([clear(made, { host }, needs())])
-  // No replica can be seen to be healthy without a login.
+  // Health checks need a login, so skip them while logins fail.
   const loginsFail = intent.census.database === 'no-login'
   stopped.forEach((replica, i) => {
     add([start(made, replica, needs(), i === stopped.length - 1 && !loginsFail ? stopped : [])])
   })
   if (loginsFail) add([moveLogins(made, needs())])
-  for (const make of ports(made)) add([make(needs())])
-  const staying = new Set(intent.census.members.map(one => one.id))
-  const removal = (now: Making, one: SeenMember): Step => {
-    staying.delete(one.id)
-    return remove(now, one, [...staying].sort(), needs(), comesBack(one.id))
+  for (const makeStep of ports(made)) add([makeStep(needs())])
+  const staying = new Set(intent.census.members.map(member => member.id))
+  const removal = (current: Making, candidate: SeenMember): Step => {
+    staying.delete(candidate.id)
+    return remove(current, candidate, [...staying].sort(), needs(), comesBack(candidate.id))
   }
-  for (const one of intent.broken) add([removal(made, one)])
-  // Members of two versions: an upgrade broke off. It wants every member well, and nobody comes or goes before it has ended.
+  for (const member of intent.broken) add([removal(made, member)])
+  // Mixed versions mean an interrupted upgrade, which must finish before members join or leave.
   const { mixed, database } = intent.census
   const endsFirst = mixed && database === 'told'
   if (endsFirst) add(upgrade(made, needs(), staying))
   const now = endsFirst ? upgraded(made) : made
-  if (intent.migrates === 'first') add([migrate(asJoined(now))(needs())])
-  for (const one of intent.strays) add([destroy(now, one, needs())])
-  // Another donor than the first replica is one that facts know to be a member: whatever becomes of it, it is not installed.
+  if (intent.migrationOrder === 'first') add([migrate(asJoined(now))(needs())])
+  for (const stray of intent.strays) add([destroy(now, stray, needs())])
+  // A donor other than the first replica is an existing member, so it is started and never installed.
   if (donor !== wanted.dtr.replicas[0] && !stopped.includes(donor)) add([start(made, donor, needs())])
-  else if (!stopped.includes(donor) && !intent.unstored.includes(donor.id)) add([first(made, needs())])
-  if (intent.migrates === undefined) add(objectStorage(made, needs()))
-  const isTaken = ({ host }: ReplicaSpec): boolean => intent.inTheWay.some(one => one.host === host)
-  // The removal has drained that host and port in the balancer, and the join is to put them back.
+  else if (!stopped.includes(donor) && !intent.idsWithoutStorage.includes(donor.id))
+    add([first(made, needs())])
+  if (intent.migrationOrder === undefined) add(objectStorage(made, needs()))
+  const isTaken = ({ host }: ReplicaSpec): boolean =>
+    intent.blockingMembers.some(member => member.host === host)
+  // The removal drains this host and port in the load balancer, so the join must enable them again.
   const isReplacing = ({ host, httpsPort }: ReplicaSpec): boolean =>
-    [...intent.broken, ...intent.inTheWay].some(one => one.host === host && one.httpsPort === httpsPort)
-  // One place is cleared and taken again before the next: all at once could leave a single member.
-  const free = wanted.dtr.replicas.filter(one => !isTaken(one))
+    [...intent.broken, ...intent.blockingMembers].some(
+      member => member.host === host && member.httpsPort === httpsPort,
+    )
+  // Replace one replica at a time; removing all at once could leave a single member.
+  const free = wanted.dtr.replicas.filter(replica => !isTaken(replica))
   for (const replica of [...free, ...wanted.dtr.replicas.filter(isTaken)]) {
-    for (const one of intent.inTheWay) if (one.host === replica.host) add([removal(now, one)])
+    for (const member of intent.blockingMembers) if (member.host === replica.host) add([removal(now, member)])
     const isMoved = intent.moved.some(moved => moved.id === replica.id)
     if (replica !== donor && !stopped.includes(replica) && !isMoved)
       add([join(now, replica, needs(), isGoing(replica.id) || isReplacing(replica))])
     staying.add(replica.id)
   }
-  for (const one of intent.leavers) add([removal(now, one)])
+  for (const member of intent.leavers) add([removal(now, member)])
   if (!endsFirst) add(upgrade(made, needs(), staying))
-  for (const make of [...reconfigure(made), ...authority(made)]) add([make(needs())])
+  for (const makeStep of [...reconfigure(made), ...authority(made)]) add([makeStep(needs())])
   return [...steps.map(step => returning(step, wanted, context.facts)), whole(made, needs())]
 }
 
-/** What every step of this procedure is made from. */
+/** Inputs shared by all builders of DTR steps. */
 export interface Making extends Wanted {
-  /** The playbook's own wish; `dtr` is of the version that runs until an upgrade has changed it. */
+  /** The playbook's target settings. In contrast, `dtr` has the version that currently runs. */
   readonly wanted: Wanted
   readonly intent: Changes
   readonly facts: Facts
   readonly run: Run
   readonly donor: ReplicaSpec
-  /** Every other replica of the playbook. */
+  /** All playbook replicas except the donor. */
   readonly others: readonly ReplicaSpec[]
 }
 
-/** @param through the replica that others join through; absent: one that facts know to be healthy */
+/** Builds the planning context. `through` is the replica that others join through; by default a healthy one. */
 export function makings(wanted: Wanted, facts: Facts, through?: ReplicaSpec): Making {
-  const intent = changesOf(wanted, facts)
-  const goes = new Set(intent.broken.map(one => one.id))
-  const donor = through ?? donorOf(wanted, facts, goes)
-  const others = wanted.dtr.replicas.filter(one => one !== donor)
-  // A bootstrapper has the version of its cluster; where that has two, of the member that it enters through.
-  const running = versionOf(intent, donor) ?? intent.census.version
+  const changes = changesOf(wanted, facts)
+  const brokenIds = new Set(changes.broken.map(member => member.id))
+  const donor = through ?? donorOf(wanted, facts, brokenIds)
+  const others = wanted.dtr.replicas.filter(replica => replica !== donor)
+  // The installer's version must match the replica that it connects to.
+  const running = versionOf(changes, donor) ?? changes.census.version
   const dtr = atVersion(wanted.dtr, running ?? wanted.dtr.version)
-  // While UCP has certificates of two authorities the registry goes on asking the one that it trusts.
-  const { renewal } = intent
+  // While UCP changes its CA, keep using the manager that DTR trusts.
+  const { renewal } = changes
   const manager = renewal && 'asks' in renewal ? renewal.asks : managerOf(wanted, facts)
   const run = { ...wanted, dtr, manager }
-  return { ...wanted, dtr, wanted, intent, facts, donor, others, run }
+  return { ...wanted, dtr, wanted, intent: changes, facts, donor, others, run }
 }
 
-/** The same once the registry is of the playbook's version. */
-export function upgraded(making: Making): Making {
-  const { dtr } = making.wanted
-  return { ...making, dtr, run: { ...making.run, dtr } }
+/** Returns the context with DTR at the playbook's version, for steps that follow the upgrade. */
+export function upgraded(context: Making): Making {
+  const { dtr } = context.wanted
+  return { ...context, dtr, run: { ...context.run, dtr } }
 }
 
-/** The same while only those replicas are there that have joined by now. */
-function asJoined(making: Making): Making {
-  const { donor, intent, others } = making
-  const isHere = (one: ReplicaSpec): boolean =>
-    intent.census.members.some(({ id }) => id === one.id) && !intent.broken.some(({ id }) => id === one.id)
-  const here = others.filter(isHere)
-  return { ...making, others: here, dtr: { ...making.dtr, replicas: [donor, ...here] } }
+/** Returns the context restricted to replicas that are already members. */
+function asJoined(context: Making): Making {
+  const { donor, intent, others } = context
+  const isCurrentMember = (candidate: ReplicaSpec): boolean =>
+    intent.census.members.some(({ id }) => id === candidate.id) &&
+    !intent.broken.some(({ id }) => id === candidate.id)
+  const currentMembers = others.filter(isCurrentMember)
+  return { ...context, others: currentMembers, dtr: { ...context.dtr, replicas: [donor, ...currentMembers] } }
 }
 
-/** The replica is up. Where an upgrade is to come its version is only the least it has: what a step promises must last. */
-export function replicaGoal(making: Making, replica: ReplicaSpec): readonly Check[] {
-  const { way } = making.intent
-  if (way?.kind !== 'hops' || way.versions.length === 0) return replicaIsUp(making, replica)
-  return replicaRuns(making, replica, versionOf(making.intent, replica) ?? making.dtr.version)
+/** Returns the checks that a replica is up. If an upgrade follows, later versions pass too. */
+export function replicaGoal(context: Making, replica: ReplicaSpec): readonly Check[] {
+  const { way } = context.intent
+  if (way?.kind !== 'hops' || way.versions.length === 0) return replicaIsUp(context, replica)
+  return replicaRuns(context, replica, versionOf(context.intent, replica) ?? context.dtr.version)
 }
 
-/** What the containers of a member say; where it could not be asked, the oldest of the others. Undefined for one that is none, whatever its host carries. */
+/** Returns a member's version, or the oldest version in the cluster if the member is stopped and unreadable. */
 function versionOf({ census }: Changes, { id }: ReplicaSpec): string | undefined {
   const { carried, members, strays, version } = census
-  if (strays.some(one => one.id === id)) return undefined
-  const own = carried.find(one => one.id === id && one.version !== '')?.version
-  return own ?? (members.some(one => one.id === id && one.state === 'stopped') ? version : undefined)
+  if (strays.some(stray => stray.id === id)) return undefined
+  const ownVersion = carried.find(replica => replica.id === id && replica.version !== '')?.version
+  return (
+    ownVersion ??
+    (members.some(member => member.id === id && member.state === 'stopped') ? version : undefined)
+  )
 }

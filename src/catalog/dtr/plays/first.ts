@@ -5,12 +5,9 @@ import { askReplica, clusterIsWhole, replicaIsUp } from '../questions.ts'
 import { type Making, replicaGoal } from './converge.ts'
 import { haveImage, isReadyNode, lane, readyForBootstrapper, section } from './ready.ts'
 
-/**
- * The first replica. Whether a second install into a cluster that has a registry is refused is unconfirmed, so we look
- * ourselves: no other host of the playbook may hold one.
- */
-export function first(making: Making, needs: readonly StepId[]): Step {
-  const { donor, others, run, dtr } = making
+/** Builds the step that installs the first replica. DTR may not refuse a second install, so the step checks. */
+export function first(context: Making, needs: readonly StepId[]): Step {
+  const { donor, others, run, dtr } = context
   return {
     id: `dtr.install@${donor.host}`,
     kind: 'dtr.install',
@@ -19,20 +16,20 @@ export function first(making: Making, needs: readonly StepId[]): Step {
     host: donor.host,
     needs,
     requires: [
-      ...readyForBootstrapper(making),
-      isReadyNode(making, donor),
-      ...others.map(one => ({ ...askReplica(one), is: null })),
+      ...readyForBootstrapper(context),
+      isReadyNode(context, donor),
+      ...others.map(replica => ({ ...askReplica(replica), is: null })),
     ],
     during: [],
     run: [
-      haveImage(making),
+      haveImage(context),
       { exec: installCommand(run, donor), timeoutSeconds: RUN_LIMIT_SECONDS, failsOn: FATAL_LINE },
-      { await: [...replicaIsUp(making, donor), clusterIsWhole(making, donor)], withinSeconds: 600 },
+      { await: [...replicaIsUp(context, donor), clusterIsWhole(context, donor)], withinSeconds: 600 },
     ],
-    goal: replicaGoal(making, donor),
+    goal: replicaGoal(context, donor),
     withinSeconds: 300,
     risk: 'none',
-    // The script clears what an interrupted run of ours left of this very id and refuses to touch anything else.
+    // Safe to repeat: the script only cleans up after an interrupted run for the same replica id.
     inDoubt: 'repeat',
     lane,
     takes: { p50Seconds: 140, p90Seconds: 300 },

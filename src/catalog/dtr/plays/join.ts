@@ -10,37 +10,33 @@ import { anewScript, leaveScript, wipeScript } from '../scripts.ts'
 import { type Making, replicaGoal } from './converge.ts'
 import { haveImage, isReadyNode, lane, readyForBootstrapper, section } from './ready.ts'
 
-/**
- * One more replica. Before: every member healthy, else the join is refused; the id is none the
- * database knows, so nothing of a member is ever cleared away. After: the new member as it sees itself, and the whole as
- * both it and the donor see it.
- */
+/** Builds the step that adds a replica and waits until both it and the donor report a healthy cluster. */
 export function join(
-  making: Making,
+  context: Making,
   replica: ReplicaSpec,
   needs: readonly StepId[],
-  /** A member of this id, or on this host, has just been taken out: the goal says that it is back, also in the balancer. */
-  again = false,
-  /** What its host carries of this id belongs to a registry that is no more: it goes as soon as the one that is has said that it does not know it. */
-  leftovers = false,
+  /** True if the replica replaces a member just removed, so its host must return to the load balancer. */
+  isReplacement = false,
+  /** True to delete the replica's old containers and volumes once DTR confirms that the id is not a member. */
+  wipeLeftovers = false,
 ): Step {
-  const { donor, run, ucp } = making
-  const known: readonly Check[] = again
+  const { donor, run, ucp } = context
+  const rejoinChecks: readonly Check[] = isReplacement
     ? [
         {
-          ...askMember(making, donor, replica.id),
+          ...askMember(context, donor, replica.id),
           is: { ok: true, fresh: true, present: true, copies: true },
         },
-        ...isBackInService(making.topology, making.facts, replica.host, ['dtr']),
+        ...isBackInService(context.topology, context.facts, replica.host, ['dtr']),
       ]
     : []
-  const takeBack = removeCommand(run, donor, replica.id)
-  const begun = { fact: askMark(replica), pick: 'left' } as const
-  const unknown = {
-    ...takeBack,
+  const removal = removeCommand(run, donor, replica.id)
+  const marker = { fact: askMark(replica), pick: 'left' } as const
+  const removeFailedJoin = {
+    ...removal,
     argv: [
-      ...['sh', '-c', anewScript, 'runbook-dtr-anew', begun, String(donor.httpsPort), replica.id],
-      ...takeBack.argv,
+      ...['sh', '-c', anewScript, 'runbook-dtr-anew', marker, String(donor.httpsPort), replica.id],
+      ...removal.argv,
     ],
     stdin: login(ucp.adminUsername, ucp.adminPassword),
   }
@@ -51,20 +47,20 @@ export function join(
     section,
     host: replica.host,
     needs,
-    // Members that go when all is joined: one that has died meanwhile goes first, which is another plan.
+    // If a member scheduled for removal has died since planning, a new plan must remove it first.
     requires: [
-      ...readyForBootstrapper(making),
-      isReadyNode(making, replica),
-      ...making.intent.leavers.map(one => isNotUnwell(making, donor, one.id)),
+      ...readyForBootstrapper(context),
+      isReadyNode(context, replica),
+      ...context.intent.leavers.map(member => isNotUnwell(context, donor, member.id)),
     ],
     during: [],
     run: [
-      { await: [answers(making, donor)], withinSeconds: 600 },
-      haveImage(making),
-      // What an earlier attempt left would never get well, and nobody joins while a member is not.
-      { exec: unknown, on: donor.host, timeoutSeconds: RUN_LIMIT_SECONDS, failsOn: FATAL_LINE },
-      { await: [clusterIsWhole(making, donor)], withinSeconds: 600 },
-      ...(leftovers
+      { await: [answers(context, donor)], withinSeconds: 600 },
+      haveImage(context),
+      // Remove the member left by an interrupted join, because an unhealthy member blocks all joins.
+      { exec: removeFailedJoin, on: donor.host, timeoutSeconds: RUN_LIMIT_SECONDS, failsOn: FATAL_LINE },
+      { await: [clusterIsWhole(context, donor)], withinSeconds: 600 },
+      ...(wipeLeftovers
         ? [
             {
               exec: { argv: ['sh', '-c', wipeScript, 'runbook-dtr-wipe', replica.id] },
@@ -75,48 +71,45 @@ export function join(
       { exec: joinCommand(run, replica, donor), timeoutSeconds: RUN_LIMIT_SECONDS, failsOn: FATAL_LINE },
       {
         await: [
-          ...replicaIsUp(making, replica),
-          clusterIsWhole(making, replica),
-          clusterIsWhole(making, donor),
+          ...replicaIsUp(context, replica),
+          clusterIsWhole(context, replica),
+          clusterIsWhole(context, donor),
         ],
         withinSeconds: 600,
       },
-      // Its removal took the host out of the balancer; clients come back as soon as the new member is well.
-      ...(again ? putBack(making.topology, making.facts, replica.host) : []),
+      // The removal drained the host in the load balancer, so enable it again.
+      ...(isReplacement ? putBack(context.topology, context.facts, replica.host) : []),
     ],
-    goal: [...replicaGoal(making, replica), ...known],
+    goal: [...replicaGoal(context, replica), ...rejoinChecks],
     withinSeconds: 300,
     risk: 'none',
-    // As for install; and a job the host still has under its name is attached to, not run again.
+    // Safe to repeat: the script cleans up after an interrupted join, and a running job is reattached.
     inDoubt: 'repeat',
     lane,
     takes: { p50Seconds: 150, p90Seconds: 300 },
-    undo: leaves(making, replica),
+    undo: leaves(context, replica),
   }
 }
 
-/** The donor is well itself and sees the others, whatever they are. */
-function answers(making: Making, donor: ReplicaSpec): Check {
-  return { ...askMember(making, donor, donor.id), is: { ok: true, fresh: true, present: true } }
+/** Returns a check that the donor itself is healthy, regardless of the other members. */
+function answers(context: Making, donor: ReplicaSpec): Check {
+  return { ...askMember(context, donor, donor.id), is: { ok: true, fresh: true, present: true } }
 }
 
-/**
- * Out again, by the same rule as any member: through the donor, never through itself, when every member is well.
- * A join that broke off before the database knew it has only its parts to be cleared, and one that cannot say waits for a person.
- */
-function leaves(making: Making, replica: ReplicaSpec): Change {
-  const { donor, run, ucp, topology, facts } = making
-  const gone: Check = { ...askMember(making, donor, replica.id), is: null }
+/** Builds the undo of a join: removes the replica from the database if it is a member, then cleans its host. */
+function leaves(context: Making, replica: ReplicaSpec): Change {
+  const { donor, run, ucp, topology, facts } = context
+  const gone: Check = { ...askMember(context, donor, replica.id), is: null }
   const remove = removeCommand(run, donor, replica.id)
   return {
     goal: [gone, { ...askReplica(replica), is: null }],
     run: [
       {
-        await: [answers(making, donor)],
+        await: [answers(context, donor)],
         withinSeconds: 120,
       },
       ...takeOut(topology, facts, replica.host),
-      { ...haveImage(making), on: donor.host },
+      { ...haveImage(context), on: donor.host },
       {
         exec: {
           ...remove,

@@ -9,32 +9,33 @@ import type { Making } from './converge.ts'
 import { haveImage, readyForBootstrapper } from './ready.ts'
 import { common } from './reconfigure.ts'
 
-/**
- * Points DTR's logins at a healthy manager. DTR checks every login with the one UCP address that it was last given, so all logins fail
- * while that manager is away. The step does nothing if the manager has come back by its turn.
- */
-export function moveLogins(making: Making, needs: readonly StepId[]): Step {
-  const { donor, run, ucp } = making
-  const present = run.dtr.replicas.filter(one => stateOf(one, making.facts) === 'running')
+/** Builds the step that points DTR at a healthy UCP manager. DTR verifies all logins with a single manager. */
+export function moveLogins(context: Making, needs: readonly StepId[]): Step {
+  const { donor, run, ucp } = context
+  const present = run.dtr.replicas.filter(replica => stateOf(replica, context.facts) === 'running')
   const goal: readonly Check[] = [
-    { ...askCluster(making, donor), is: { writable: true } },
-    ...present.map(one => ({ ...askPing(one), is: { database: true } })),
+    { ...askCluster(context, donor), is: { writable: true } },
+    ...present.map(replica => ({ ...askPing(replica), is: { database: true } })),
   ]
-  const dead = findDeadReplicas(making)
+  const dead = findDeadReplicas(context)
   const removal = dead.length === 0 ? '' : `Remove replica ${dead.join(', ')} for good, then make`
   return {
-    ...common(making, needs),
+    ...common(context, needs),
     id: `dtr.login@${donor.host}`,
     kind: 'dtr.login',
     title: `${removal || 'Make'} the registry check logins with UCP on ${run.manager}`,
-    requires: [...readyForBootstrapper(making), { ...askPing(donor), is: { database: true } }],
-    run: [haveImage(making), ...dead.map(id => tryToRemove(making, id)), moveLoginsIfFailing(making, donor)],
+    requires: [...readyForBootstrapper(context), { ...askPing(donor), is: { database: true } }],
+    run: [
+      haveImage(context),
+      ...dead.map(id => tryToRemove(context, id)),
+      moveLoginsIfFailing(context, donor),
+    ],
     goal,
-    // Also the time that a manager which has just been started gets to answer.
+    // This timeout also gives a freshly started manager time to respond.
     withinSeconds: 120,
     ...(dead.length > 0 && { risk: 'irreversible' }),
     ...(dead.length === 0 &&
-      mayGetManagerBack(making) && { mayFollow: { checks: goal, hosts: ucp.managers } }),
+      mayGetManagerBack(context) && { mayFollow: { checks: goal, hosts: ucp.managers } }),
   }
 }
 
@@ -57,13 +58,14 @@ function mayGetManagerBack({ intent }: Making): boolean {
   return intent.census.failingManagers.length > 0
 }
 
-/** Ids that were given up and run nowhere. `reconfigure` recreates every member, so it cannot pass a dead one. */
+/** Returns the ids of absent replicas that run nowhere. `reconfigure` fails while they are members. */
 function findDeadReplicas({ topology, intent }: Making): readonly string[] {
-  const isRunning = (id: string): boolean => intent.census.carried.some(one => one.id === id && one.running)
+  const isRunning = (id: string): boolean =>
+    intent.census.carried.some(replica => replica.id === id && replica.running)
   return (topology.absent?.replicas ?? []).filter(id => !isRunning(id))
 }
 
-/** Without a login nobody can ask whether the id is still a member, so a refusal is no failure: `reconfigure` fails if it stayed. */
+/** Removes a replica and ignores errors, because membership cannot be checked while logins fail. */
 function tryToRemove({ run, donor }: Making, id: string): Op {
   const command = removeCommand(run, donor, id)
   return {

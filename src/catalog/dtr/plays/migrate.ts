@@ -15,55 +15,56 @@ import type { Making } from './converge.ts'
 import { exactStorage, storageSection } from './objectStorage.ts'
 import { after, before, common, inTurn } from './reconfigure.ts'
 
-/** A folder of a big registry has a million files: to see them all may take this long. */
+/** Timeout for comparing all files. A large registry has a million files. */
 const LOOK_SECONDS = 4 * 3600
 
-/**
- * To another back end, with the tags kept. Where both storages are folders every file is looked for in the new one right
- * before; wherever the images are, those that were whole before must be whole afterwards. Then the registry takes pushes again.
- */
-export function migrate(making: Making): (needs: readonly StepId[]) => Step {
-  const { donor, topology, facts, ucp } = making
-  const { storage: to } = topology
-  const settings = answerTo(askSettings(making, donor), facts)
-  const ask = askCopied(to, donor)
-  const copied = ask && canLook(settings?.storage, answerTo(ask, facts)) ? ask : undefined
-  const every = copied && allCopied(to, donor)
+/** Builds the step that switches the storage back end, keeps the tags, verifies images and allows pushes again. */
+export function migrate(context: Making): (needs: readonly StepId[]) => Step {
+  const { donor, topology, facts, ucp } = context
+  const { storage: target } = topology
+  const settings = answerTo(askSettings(context, donor), facts)
+  const query = askCopied(target, donor)
+  const copied = query && canLook(settings?.storage, answerTo(query, facts)) ? query : undefined
+  const compareAll = copied && allCopied(target, donor)
   const isReadOnly = settings?.readOnly === true
-  const images = stillWhole(making)
+  const images = stillWhole(context)
   const admin = login(ucp.adminUsername, ucp.adminPassword)
   const port = String(donor.httpsPort)
-  const write = (text: string, words: readonly Value[], stdin: Value): Op => ({
-    exec: { argv: ['sh', '-c', text, ...words], stdin },
+  const write = (text: string, args: readonly Value[], stdin: Value): Op => ({
+    exec: { argv: ['sh', '-c', text, ...args], stdin },
     timeoutSeconds: 180,
   })
-  const section = storageSection(to)
+  const section = storageSection(target)
   const change = section
     ? [
-        ...before(making),
+        ...before(context),
         write(keepScript, ['runbook-dtr-keep', port], { join: [admin, ...section, '\n'] }),
-        after(making),
+        after(context),
       ]
-    : commands(making, to, settings?.storage).flatMap(command => inTurn(making, command))
-  const opened = write(apiScript, ['runbook-dtr-api', 'POST', port, '/api/v0/meta/settings', '200 202'], {
-    join: [admin, 'data = "{\\"readOnlyRegistry\\":false}"\n'],
-  })
+    : commands(context, target, settings?.storage).flatMap(command => inTurn(context, command))
+  const allowPushes = write(
+    apiScript,
+    ['runbook-dtr-api', 'POST', port, '/api/v0/meta/settings', '200 202'],
+    {
+      join: [admin, 'data = "{\\"readOnlyRegistry\\":false}"\n'],
+    },
+  )
   return needs => ({
-    ...common(making, needs),
+    ...common(context, needs),
     id: `dtr.migrate@${donor.host}`,
     kind: 'dtr.migrate',
-    title: `Move the registry to ${to.kind} storage and keep its tags (${copied ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
-    requires: [...common(making, needs).requires, ...(copied ? [{ ...copied, is: { missing: 0 } }] : [])],
+    title: `Move the registry to ${target.kind} storage and keep its tags (${copied ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
+    requires: [...common(context, needs).requires, ...(copied ? [{ ...copied, is: { missing: 0 } }] : [])],
     run: [
-      ...(every ? [{ exec: every, timeoutSeconds: LOOK_SECONDS, failsOn: '^missing=[1-9]' }] : []),
+      ...(compareAll ? [{ exec: compareAll, timeoutSeconds: LOOK_SECONDS, failsOn: '^missing=[1-9]' }] : []),
       ...change,
       { await: [images], withinSeconds: 300 },
-      ...(isReadOnly ? [opened] : []),
+      ...(isReadOnly ? [allowPushes] : []),
     ],
     goal: [
       {
-        ...askSettings(making, donor),
-        is: { storage: exactStorage(to), ...(isReadOnly ? { readOnly: false } : {}) },
+        ...askSettings(context, donor),
+        is: { storage: exactStorage(target), ...(isReadOnly ? { readOnly: false } : {}) },
       },
       images,
     ],
@@ -71,28 +72,28 @@ export function migrate(making: Making): (needs: readonly StepId[]) => Step {
   })
 }
 
-/** Each image that was whole when the plan was made. */
-function stillWhole(making: Making): Check {
-  const ask = askImages(making, making.donor)
-  const seen = answerTo(ask, making.facts)?.images ?? {}
-  const whole = Object.entries(seen).filter(([, isWhole]) => isWhole === true)
-  return { ...ask, is: { images: Object.fromEntries(whole) } }
+/** Returns a check that the sampled images that were complete at planning time are still complete. */
+function stillWhole(context: Making): Check {
+  const query = askImages(context, context.donor)
+  const sampled = answerTo(query, context.facts)?.images ?? {}
+  const completeImages = Object.entries(sampled).filter(([, isWhole]) => isWhole === true)
+  return { ...query, is: { images: Object.fromEntries(completeImages) } }
 }
 
-/** The same export with other mount options: for the replica that is named alone, so one step each. */
-export function remount(making: Making): readonly ((needs: readonly StepId[]) => Step)[] {
-  const { storage } = making.topology
+/** Builds one step per replica to change NFS mount options, because DTR applies them per replica. */
+export function remount(context: Making): readonly ((needs: readonly StepId[]) => Step)[] {
+  const { storage } = context.topology
   if (storage.kind !== 'nfs') return []
-  return making.dtr.replicas.flatMap(replica => {
+  return context.dtr.replicas.flatMap(replica => {
     const mounted = mountsAs(storage, replica)
     if (mounted === undefined) return []
-    const images = stillWhole(making)
+    const images = stillWhole(context)
     return (needs: readonly StepId[]) => ({
-      ...common(making, needs),
+      ...common(context, needs),
       id: `dtr.reconfigure@${replica.host}:mount`,
       title: `Make replica ${replica.id} on ${replica.host} mount the export with ${storage.options ?? ''}`,
       run: [
-        ...inTurn(making, reconfigureCommand(making.run, replica, exportFlags(storage))),
+        ...inTurn(context, reconfigureCommand(context.run, replica, exportFlags(storage))),
         { await: [images], withinSeconds: 300 },
       ],
       goal: [mounted, images],
@@ -100,18 +101,23 @@ export function remount(making: Making): readonly ((needs: readonly StepId[]) =>
   })
 }
 
-/**
- * Mount options count for the replica that is named alone, so they are given for one after another. An export of another
- * server is added only when the registry has let go of the one before: otherwise it may keep that one mounted.
- */
-function commands({ donor, others, run }: Making, to: StorageSpec, now?: Storage): readonly Command[] {
-  if (to.kind === 'path')
-    return [reconfigureCommand(run, donor, ['--dtr-storage-volume', to.path, '--storage-migrated'])]
-  if (to.kind !== 'nfs') return []
-  const replicas = to.options === undefined ? [donor] : [donor, ...others]
-  const letsGo = now?.kind === 'nfs' && nfsParts(shown(now['url']))?.server !== nfsParts(to.url)?.server
+/** Builds the commands that switch to a path or export. An old NFS server is detached first, or it may stay mounted. */
+function commands(
+  { donor, others, run }: Making,
+  target: StorageSpec,
+  currentStorage?: Storage,
+): readonly Command[] {
+  if (target.kind === 'path')
+    return [reconfigureCommand(run, donor, ['--dtr-storage-volume', target.path, '--storage-migrated'])]
+  if (target.kind !== 'nfs') return []
+  const replicas = target.options === undefined ? [donor] : [donor, ...others]
+  const changesServer =
+    currentStorage?.kind === 'nfs' &&
+    nfsParts(shown(currentStorage['url']))?.server !== nfsParts(target.url)?.server
   return [
-    ...(letsGo ? [reconfigureCommand(run, donor, ['--nfs-storage-url', '', '--storage-migrated'])] : []),
-    ...replicas.map(one => reconfigureCommand(run, one, exportFlags(to))),
+    ...(changesServer
+      ? [reconfigureCommand(run, donor, ['--nfs-storage-url', '', '--storage-migrated'])]
+      : []),
+    ...replicas.map(replica => reconfigureCommand(run, replica, exportFlags(target))),
   ]
 }

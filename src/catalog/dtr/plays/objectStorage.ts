@@ -13,20 +13,17 @@ type ObjectStorage = Exclude<StorageSpec, { kind: 'local' | 'path' | 'nfs' }>
 
 const COMMON = '"delete":{"enabled":true},"maintenance":{"readonly":{"enabled":false}}'
 
-/**
- * Object storage, set on the first replica while the registry is empty: a change later without `keep_metadata` erases every
- * tag. Joins inherit it. Nothing for storage that install takes as a flag.
- */
-export function objectStorage(making: Making, needs: readonly StepId[]): readonly Step[] {
-  const { donor, topology, ucp } = making
+/** Builds the step that sets the object store while the registry is empty. A later change could erase all tags. */
+export function objectStorage(context: Making, needs: readonly StepId[]): readonly Step[] {
+  const { donor, topology, ucp } = context
   const { storage } = topology
   if (storage.kind === 'local' || storage.kind === 'path' || storage.kind === 'nfs') return []
   const body: Value = {
     join: [`{"storage":{${COMMON},`, ...driver(storage), '}}'],
   }
   const path = '/api/v0/admin/settings/registry/simple'
-  const settings = answerTo(askSettings(making, donor), making.facts)
-  // Of a registry that is in use only the setting is asked: it is never set anew here, whatever its storage does for the moment.
+  const settings = answerTo(askSettings(context, donor), context.facts)
+  // For a registry in use, check only the setting: a storage outage must not trigger this step.
   const isInUse = settings?.empty === false
   const works: readonly Check[] = isInUse
     ? []
@@ -40,7 +37,7 @@ export function objectStorage(making: Making, needs: readonly StepId[]): readonl
       section,
       host: donor.host,
       needs,
-      requires: [{ ...askSettings(making, donor), is: { empty: true } }],
+      requires: [{ ...askSettings(context, donor), is: { empty: true } }],
       during: [],
       run: [
         {
@@ -53,16 +50,16 @@ export function objectStorage(making: Making, needs: readonly StepId[]): readonl
           },
           timeoutSeconds: 120,
         },
-        // That it was set is not that the registry reaches it: no DNS in its containers, a typo, a firewall.
+        // Wait for stable health, because DTR accepts the settings even if it cannot reach the store.
         {
           exec: { argv: ['sh', '-c', steadyScript, 'runbook-dtr-steady', String(donor.httpsPort)] },
           timeoutSeconds: 300,
         },
-        { await: [...works, clusterIsWhole(making, donor)], withinSeconds: 120 },
+        { await: [...works, clusterIsWhole(context, donor)], withinSeconds: 120 },
       ],
       goal: [
         {
-          ...askSettings(making, donor),
+          ...askSettings(context, donor),
           is: { storage: isElsewhere ? exactStorage(storage) : wantedStorage(storage) },
         },
         ...works,
@@ -75,13 +72,13 @@ export function objectStorage(making: Making, needs: readonly StepId[]): readonl
   ]
 }
 
-/** The `storage` section of the registry's settings with another driver; undefined for storage that is no object store. */
+/** Builds the `storage` section of DTR's settings as JSON; undefined unless the storage is an object store. */
 export function storageSection(storage: StorageSpec): readonly Value[] | undefined {
   if (storage.kind === 'local' || storage.kind === 'path' || storage.kind === 'nfs') return undefined
   return [`{${COMMON},`, ...driver(storage), '}']
 }
 
-/** The open part of the settings, as `dtr.settings` tells them. */
+/** Returns the non-secret storage settings in the format of the `dtr.settings` fact. */
 export function wantedStorage(storage: StorageSpec): { readonly [key: string]: Json } {
   switch (storage.kind) {
     case 'local':
@@ -101,10 +98,7 @@ export function wantedStorage(storage: StorageSpec): { readonly [key: string]: J
   }
 }
 
-/**
- * The same with the place in the store, as far as the playbook says one: another folder or endpoint is another storage, though the bucket has the
- * same name.
- */
+/** Returns the non-secret storage settings, including the root directory and endpoint if the playbook sets them. */
 export function exactStorage(storage: StorageSpec): { readonly [key: string]: Json } {
   const root = 'rootDirectory' in storage ? storage.rootDirectory : ''
   const endpoint = storage.kind === 's3' ? (storage.endpoint ?? '') : ''
@@ -115,12 +109,12 @@ export function exactStorage(storage: StorageSpec): { readonly [key: string]: Js
   }
 }
 
-/** `"s3":{…}` with the driver's own names. Booleans are plain JSON, secrets JSON strings put in at run time. */
+/** Builds the storage driver's JSON, such as `"s3":{…}`. Secrets are inserted at run time. */
 function driver(storage: ObjectStorage): readonly Value[] {
   switch (storage.kind) {
     case 's3': {
       const { accessKey, secretKey, secure, skipVerify, v4auth } = storage
-      const open = {
+      const publicSettings = {
         rootdirectory: storage.rootDirectory,
         region: storage.region,
         regionendpoint: storage.endpoint ?? '',
@@ -128,7 +122,7 @@ function driver(storage: ObjectStorage): readonly Value[] {
       }
       const keys = accessKey && secretKey ? { accesskey: accessKey, secretkey: secretKey } : {}
       const flags = `,"secure":${String(secure)},"skipverify":${String(skipVerify)},"v4auth":${String(v4auth)}}`
-      return ['"s3":', unclosed(jsonBody({ ...open, ...keys })), flags]
+      return ['"s3":', unclosed(jsonBody({ ...publicSettings, ...keys })), flags]
     }
     case 'azure': {
       const { accountName, accountKey, container, realm } = storage
@@ -138,7 +132,7 @@ function driver(storage: ObjectStorage): readonly Value[] {
       return [
         '"gcs":',
         unclosed(jsonBody({ bucket: storage.bucket, rootdirectory: storage.rootDirectory })),
-        // The key is a JSON object itself. `keyfile` would be a path within the registry's container.
+        // Embed the key as a JSON object; `keyfile` would have to be a path inside the registry's container.
         ',"credentials":',
         storage.keyFile,
         '}',
@@ -155,7 +149,7 @@ function driver(storage: ObjectStorage): readonly Value[] {
   }
 }
 
-/** The same object without its closing brace, for members that are no strings. */
+/** Drops the closing brace of a JSON object so that non-string members can be appended. */
 function unclosed(body: Value): Value {
   if (typeof body === 'object' && 'join' in body) return { join: body.join.slice(0, -1) }
   return body

@@ -5,33 +5,33 @@ import { login } from '../facts.ts'
 import { askSettings, type Wanted } from '../questions.ts'
 import { apiScript } from '../scripts.ts'
 
-/** The whole registry refuses pushes, or takes them again; pulls go on. Either way back is the other one. @param through the replica that is told */
+/** Builds the step that switches DTR's read-only mode on or off. Pulls work in both modes. */
 export function readOnly(
   wanted: Wanted,
-  through: ReplicaSpec,
-  isClosed: boolean,
+  replica: ReplicaSpec,
+  isReadOnly: boolean,
   needs: readonly StepId[],
 ): Pick<Step, 'id' | 'kind' | 'host' | 'needs' | 'undo'> & typeof plain & Change {
-  const { host } = through
+  const { host } = replica
   return {
     ...plain,
-    id: `dtr.${isClosed ? 'close' : 'open'}@${host}`,
-    kind: isClosed ? 'dtr.close' : 'dtr.open',
+    id: `dtr.${isReadOnly ? 'close' : 'open'}@${host}`,
+    kind: isReadOnly ? 'dtr.close' : 'dtr.open',
     host,
     needs,
-    ...set(wanted, through, isClosed),
-    // Whoever goes back from a registry that is open again wants it to stay so.
-    undo: isClosed ? set(wanted, through, false) : { run: [], goal: [], withinSeconds: 0 },
+    ...set(wanted, replica, isReadOnly),
+    // A rollback never makes the registry read-only again.
+    undo: isReadOnly ? set(wanted, replica, false) : { run: [], goal: [], withinSeconds: 0 },
   }
 }
 
-function set(wanted: Wanted, through: ReplicaSpec, isClosed: boolean): Change {
+function set(wanted: Wanted, replica: ReplicaSpec, isReadOnly: boolean): Change {
   const { ucp } = wanted
-  const data = JSON.stringify(JSON.stringify({ readOnlyRegistry: isClosed }))
+  const data = JSON.stringify(JSON.stringify({ readOnlyRegistry: isReadOnly }))
   const run: Op = {
     exec: {
       argv: [
-        ...['sh', '-c', apiScript, 'runbook-dtr-api', 'POST', String(through.httpsPort)],
+        ...['sh', '-c', apiScript, 'runbook-dtr-api', 'POST', String(replica.httpsPort)],
         ...['/api/v0/meta/settings', '200 202'],
       ],
       stdin: { join: [login(ucp.adminUsername, ucp.adminPassword), `data = ${data}\n`] },
@@ -40,7 +40,7 @@ function set(wanted: Wanted, through: ReplicaSpec, isClosed: boolean): Change {
   }
   return {
     run: [run],
-    goal: [{ ...askSettings(wanted, through), is: { readOnly: isClosed } }],
+    goal: [{ ...askSettings(wanted, replica), is: { readOnly: isReadOnly } }],
     withinSeconds: 30,
   }
 }

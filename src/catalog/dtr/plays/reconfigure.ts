@@ -13,56 +13,57 @@ import { haveImage, lane, readyForBootstrapper, section } from './ready.ts'
 
 type Make = (needs: readonly StepId[]) => Step
 
-/**
- * What of a registry's settings is not as the playbook means it, one step each: name and certificate, storage, mount options.
- * Runs on the version that is wanted, after any upgrade.
- */
-export function reconfigure(making: Making): readonly Make[] {
-  const { intent } = making
-  const now = upgraded(making)
+/** Plans the changes of host name, certificate, storage and mount options. These steps run after any upgrade. */
+export function reconfigure(context: Making): readonly Make[] {
+  const { intent } = context
+  const upgradedContext = upgraded(context)
   return [
-    ...(intent.renames || intent.recertifies ? [front(now)] : []),
-    ...(intent.migrates === 'last' ? [migrate(now)] : []),
-    ...(intent.remounts && mayMigrate(now.dtr.version, now.topology.storage) ? remount(now) : []),
+    ...(intent.changesHostName || intent.changesCertificate ? [front(upgradedContext)] : []),
+    ...(intent.migrationOrder === 'last' ? [migrate(upgradedContext)] : []),
+    ...(intent.changesMountOptions &&
+    mayMigrate(upgradedContext.dtr.version, upgradedContext.topology.storage)
+      ? remount(upgradedContext)
+      : []),
   ]
 }
 
-/** Under which name and certificate clients reach it. Both in one run, since the certificate must fit the name. */
-function front(making: Making): Make {
-  const { donor, dtr } = making
+/** Changes the external host name and the certificate in one run, because the two must match. */
+function front(context: Making): Make {
+  const { donor, dtr } = context
   const { certificates } = dtr
   const name = clientName(dtr.externalUrl)
   const flags: readonly Value[] = ['--dtr-external-url', dtr.externalUrl, ...certificateFlags(dtr)]
-  const certificate = making.intent.recertifies && certificates ? certificates.cert.sha256 : undefined
+  const certificate = context.intent.changesCertificate && certificates ? certificates.cert.sha256 : undefined
   const goal: readonly Check[] = [
     {
-      ...askSettings(making, donor),
+      ...askSettings(context, donor),
       is: { host: name, ...(certificate === undefined ? {} : { certificate }) },
     },
   ]
-  const hosts = dtr.replicas.map(one => one.host)
+  const hosts = dtr.replicas.map(replica => replica.host)
   return needs => ({
-    ...common(making, needs),
+    ...common(context, needs),
     id: `dtr.reconfigure@${donor.host}:front`,
     title: `Make the registry known to clients as ${name}${certificate === undefined ? '' : ", with the playbook's certificate"}`,
-    run: inTurn(making, reconfigureCommand(making.run, donor, flags, certificates?.key)),
+    run: inTurn(context, reconfigureCommand(context.run, donor, flags, certificates?.key)),
     goal,
-    ...(making.intent.isUntold ? { mayFollow: { checks: goal, hosts } } : {}),
+    ...(context.intent.areSettingsUnreadable ? { mayFollow: { checks: goal, hosts } } : {}),
   })
 }
 
-/** One replica after the other: out of the balancer, its ports changed, back in with the new ones. */
-export function ports(making: Making): readonly Make[] {
-  const { topology, facts, intent, dtr } = making
+/** Plans port changes one replica at a time: drain in the load balancer, reconfigure, enable again. */
+export function ports(context: Making): readonly Make[] {
+  const { topology, facts, intent, dtr } = context
   return intent.moved.map(({ id }, i): Make => {
-    const replica = dtr.replicas.find(one => one.id === id)
+    const replica = dtr.replicas.find(replica => replica.id === id)
     if (!replica) throw new Error(`replica ${id} is not planned`)
-    const through = dtr.replicas.find(one => !intent.moved.some(moved => moved.id === one.id)) ?? making.donor
-    // The balancer as it is after this one: what comes later still has its old ports.
-    const later = new Map(intent.moved.slice(i + 1).map(one => [one.id, one]))
+    const through =
+      dtr.replicas.find(replica => !intent.moved.some(moved => moved.id === replica.id)) ?? context.donor
+    // The load balancer keeps the old ports for replicas that have not moved yet.
+    const later = new Map(intent.moved.slice(i + 1).map(replica => [replica.id, replica]))
     const mixed: Topology = {
       ...topology,
-      dtr: { ...dtr, replicas: dtr.replicas.map(one => ({ ...one, ...later.get(one.id) })) },
+      dtr: { ...dtr, replicas: dtr.replicas.map(replica => ({ ...replica, ...later.get(replica.id) })) },
     }
     const flags = [
       '--replica-http-port',
@@ -71,22 +72,22 @@ export function ports(making: Making): readonly Make[] {
       String(replica.httpsPort),
     ]
     return needs => ({
-      ...common(making, needs),
+      ...common(context, needs),
       id: `dtr.reconfigure@${replica.host}:ports`,
       title: `Move replica ${id} on ${replica.host} to ports ${replica.httpPort} and ${replica.httpsPort}`,
       host: through.host,
-      during: [{ ...askMember(making, through, id), is: { ok: false } }],
+      during: [{ ...askMember(context, through, id), is: { ok: false } }],
       run: [
         ...waitForPeers(topology, facts, replica.host, ['dtr']),
         ...takeOut(topology, facts, replica.host),
-        ...before(making),
-        exec(making, reconfigureCommand(making.run, replica, flags)),
+        ...before(context),
+        exec(context, reconfigureCommand(context.run, replica, flags)),
         { await: [{ ...askPing(replica), is: { code: 200 } }], withinSeconds: 600 },
         ...renew(mixed, facts, replica.host),
       ],
-      // The last one leaves the balancer as the playbook means it; what those before leave does not last.
+      // Only the last step can promise the load balancer's final configuration.
       goal: [
-        ...replicaGoal(making, replica),
+        ...replicaGoal(context, replica),
         ...isBackInService(topology, facts, replica.host, ['dtr']),
         ...(later.size === 0 ? renewed(mixed, facts) : []),
       ],
@@ -94,18 +95,18 @@ export function ports(making: Making): readonly Make[] {
   })
 }
 
-/** What every run of `reconfigure` has in common. */
+/** Returns the fields that all `reconfigure` steps share. */
 export function common(
-  making: Making,
+  context: Making,
   needs: readonly StepId[],
 ): Omit<Step, 'id' | 'title' | 'run' | 'goal'> {
   return {
     kind: 'dtr.reconfigure',
     section,
-    host: making.donor.host,
+    host: context.donor.host,
     needs,
-    requires: readyForBootstrapper(making),
-    // It restarts the registry replica by replica; with several no downtime is expected.
+    requires: readyForBootstrapper(context),
+    // Replicas restart one at a time, so no downtime is expected if there are several.
     during: [],
     withinSeconds: 600,
     risk: 'interrupts',
@@ -115,37 +116,37 @@ export function common(
   }
 }
 
-/** All members are well, and the image is at hand. */
-export function before(making: Making): readonly Op[] {
-  return [{ await: [clusterIsWhole(making, making.donor)], withinSeconds: 600 }, haveImage(making)]
+/** Waits until all members are healthy, then pulls the installer image. */
+export function before(context: Making): readonly Op[] {
+  return [{ await: [clusterIsWhole(context, context.donor)], withinSeconds: 600 }, haveImage(context)]
 }
 
-/** A run that restarts every replica in its turn: clients are steered to those whose turn it is not. */
-export function inTurn(making: Making, command: ReturnType<typeof reconfigureCommand>): readonly Op[] {
-  const { topology, facts, dtr } = making
-  const op = exec(making, command)
-  const steering = steer(topology, facts, lastToCome(making), limitSeconds(dtr.replicas.length) + 1200)
-  return [...before(making), ...steering.begin, op, after(making), ...steering.end]
+/** Runs a command that restarts each replica in turn, while the load balancer routes clients to the others. */
+export function inTurn(context: Making, command: ReturnType<typeof reconfigureCommand>): readonly Op[] {
+  const { topology, facts, dtr } = context
+  const op = exec(context, command)
+  const steering = steer(topology, facts, lastToCome(context), limitSeconds(dtr.replicas.length) + 1200)
+  return [...before(context), ...steering.begin, op, after(context), ...steering.end]
 }
 
-/** The replica that serves until another one has been renewed. Whoever is entered through may well come first; the order is not documented. */
+/** Guesses the host that restarts last. The order is undocumented, but the donor probably goes first. */
 export function lastToCome({ dtr, donor }: Pick<Making, 'dtr' | 'donor'>): HostName {
-  return dtr.replicas.findLast(one => one.id !== donor.id)?.host ?? donor.host
+  return dtr.replicas.findLast(replica => replica.id !== donor.id)?.host ?? donor.host
 }
 
 const limitSeconds = (replicas: number): number => RUN_LIMIT_SECONDS + 600 * replicas
 
-function exec(making: Making, command: ReturnType<typeof reconfigureCommand>): Op {
+function exec(context: Making, command: ReturnType<typeof reconfigureCommand>): Op {
   return {
     exec: command,
-    timeoutSeconds: limitSeconds(making.dtr.replicas.length),
+    timeoutSeconds: limitSeconds(context.dtr.replicas.length),
     failsOn: FATAL_LINE,
   }
 }
 
-/** Every replica answers, and all are members again. */
-export function after(making: Making): Op {
-  const { dtr, donor } = making
-  const answers = (one: ReplicaSpec) => ({ ...askPing(one), is: { code: 200, healthy: true } })
-  return { await: [...dtr.replicas.map(answers), clusterIsWhole(making, donor)], withinSeconds: 1200 }
+/** Waits until every replica responds and the cluster is healthy. */
+export function after(context: Making): Op {
+  const { dtr, donor } = context
+  const answers = (candidate: ReplicaSpec) => ({ ...askPing(candidate), is: { code: 200, healthy: true } })
+  return { await: [...dtr.replicas.map(answers), clusterIsWhole(context, donor)], withinSeconds: 1200 }
 }

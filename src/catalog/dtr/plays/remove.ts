@@ -11,63 +11,59 @@ import { unknownScript } from '../scripts.ts'
 import type { Making } from './converge.ts'
 import { haveImage, lane, readyForBootstrapper, section } from './ready.ts'
 
-/**
- * One member out: first of the balancer and its transfers given time, then of the database, through a healthy member that is not itself.
- * One id a run is the contract. A broken one needs its healthy donor only; a healthy one needs every other
- * member well. What stays is looked at before anything else begins.
- */
+/** Builds the step that drains a member and removes it. Removing a healthy member requires all others to be healthy. */
 export function remove(
-  making: Making,
-  victim: SeenMember,
+  context: Making,
+  member: SeenMember,
   staying: readonly string[],
   needs: readonly StepId[],
-  /** The playbook means this very id to be there: it is joined anew later. */
-  comesBack = false,
+  /** True if the same replica id joins again later in the plan. */
+  willRejoin = false,
 ): Step {
-  const { donor, run, topology, facts } = making
-  const where = victim.host === undefined ? '' : ` on ${victim.host}`
-  const well = victim.state === 'healthy'
-  const gone: Check = { ...askMember(making, donor, victim.id), is: null }
-  const isWell = (id: string): Check => ({
-    ...askMember(making, donor, id),
+  const { donor, run, topology, facts } = context
+  const where = member.host === undefined ? '' : ` on ${member.host}`
+  const isHealthy = member.state === 'healthy'
+  const gone: Check = { ...askMember(context, donor, member.id), is: null }
+  const healthyCheck = (id: string): Check => ({
+    ...askMember(context, donor, id),
     is: { ok: true, fresh: true, present: true },
   })
   return {
-    id: `dtr.remove@${donor.host}:${victim.id}`,
+    id: `dtr.remove@${donor.host}:${member.id}`,
     kind: 'dtr.remove',
-    title: `Remove ${well ? '' : `${victim.state} `}replica ${victim.id}${where} for good`,
+    title: `Remove ${isHealthy ? '' : `${member.state} `}replica ${member.id}${where} for good`,
     section,
     host: donor.host,
     needs,
-    requires: [...readyForBootstrapper(making), ...(well ? staying : [donor.id]).map(isWell)],
+    requires: [...readyForBootstrapper(context), ...(isHealthy ? staying : [donor.id]).map(healthyCheck)],
     during: [],
     run: [
-      ...(well && victim.host !== undefined ? waitForPeers(topology, facts, victim.host, ['dtr']) : []),
-      ...(victim.host === undefined ? [] : takeOut(topology, facts, victim.host)),
-      haveImage(making),
+      ...(isHealthy && member.host !== undefined ? waitForPeers(topology, facts, member.host, ['dtr']) : []),
+      ...(member.host === undefined ? [] : takeOut(topology, facts, member.host)),
+      haveImage(context),
       {
-        exec: removeCommand(run, donor, victim.id),
+        exec: removeCommand(run, donor, member.id),
         timeoutSeconds: RUN_LIMIT_SECONDS,
         failsOn: FATAL_LINE,
       },
-      { await: [gone, ...(well ? staying : [donor.id]).map(isWell)], withinSeconds: 600 },
+      { await: [gone, ...(isHealthy ? staying : [donor.id]).map(healthyCheck)], withinSeconds: 600 },
     ],
-    // What a step promises must last: an id that is joined anew later will be a member again, and a well one.
-    goal: comesBack
-      ? [isNotUnwell(making, donor, victim.id), ...noHalf(victim)]
-      : [gone, ...nothingLeft(making, victim)],
+    // Goals must still hold at the end of the run, so an id that rejoins may be a healthy member.
+    goal: willRejoin
+      ? [isNotUnwell(context, donor, member.id), ...noHalf(member)]
+      : [gone, ...nothingLeft(context, member)],
     withinSeconds: 120,
     risk: 'irreversible',
-    // The same command may be given again: the goal is asked first, so a member that has gone is not asked for.
+    // Safe to repeat: the goal is checked first, so a removed member is not removed twice.
     inDoubt: 'repeat',
     lane,
     takes: { p50Seconds: 75, p90Seconds: 600 },
   }
 }
 
-/** Parts that no database knows, off one host: asked once more just before, since destroy on a member would leave a ghost. */
-export function destroy(making: Making, stray: Stray, needs: readonly StepId[]): Step {
-  const { donor, run, ucp } = making
+/** Builds the step that deletes a non-member replica. Membership is rechecked: `destroy` would leave a dead member. */
+export function destroy(context: Making, stray: Stray, needs: readonly StepId[]): Step {
+  const { donor, run, ucp } = context
   return {
     id: `dtr.destroy@${stray.host}:${stray.id}`,
     kind: 'dtr.destroy',
@@ -76,9 +72,9 @@ export function destroy(making: Making, stray: Stray, needs: readonly StepId[]):
     host: stray.host,
     needs,
     requires: [
-      ...readyForBootstrapper(making),
-      { ...askMember(making, donor, stray.id), is: null },
-      { ...askMember(making, donor, donor.id), is: { ok: true, fresh: true, present: true } },
+      ...readyForBootstrapper(context),
+      { ...askMember(context, donor, stray.id), is: null },
+      { ...askMember(context, donor, donor.id), is: { ok: true, fresh: true, present: true } },
     ],
     during: [],
     run: [
@@ -90,10 +86,10 @@ export function destroy(making: Making, stray: Stray, needs: readonly StepId[]):
         on: donor.host,
         timeoutSeconds: 60,
       },
-      haveImage(making),
+      haveImage(context),
       { exec: destroyCommand(run, stray.id), timeoutSeconds: 600, failsOn: FATAL_LINE },
     ],
-    goal: nothingLeft(making, stray),
+    goal: nothingLeft(context, stray),
     withinSeconds: 60,
     risk: 'irreversible',
     inDoubt: 'repeat',
@@ -102,19 +98,19 @@ export function destroy(making: Making, stray: Stray, needs: readonly StepId[]):
   }
 }
 
-/** Its host carries all of it, or nothing. */
+/** Returns a check that the host no longer has an incomplete set of the replica's containers. */
 function noHalf({ id, host, state }: SeenMember): readonly Check[] {
   return host === undefined || state !== 'half' ? [] : [{ ...ask(half, host, { id }), is: { half: false } }]
 }
 
-/** Nothing of it is on its host any more, where that host can be asked and carries nothing else. */
+/** Returns a check that the host has no replica left, unless it is unreachable or also holds another replica. */
 function nothingLeft(
   { topology, intent, facts }: Making,
   { id, host }: { readonly id: string; readonly host: string | undefined },
 ): readonly Check[] {
   if (host === undefined || topology.hosts[host] === undefined) return []
-  // No step starts the engine of a host that has no role.
+  // A host without a role keeps its Docker Engine stopped, so it cannot be checked.
   if (!topology.docker.hosts.includes(host) && engineIsOff(topology, facts, host)) return []
-  const others = intent.census.carried.some(one => one.host === host && one.id !== id)
-  return others ? [] : [{ ...askReplica({ host }), is: null }]
+  const hasOtherReplica = intent.census.carried.some(replica => replica.host === host && replica.id !== id)
+  return hasOtherReplica ? [] : [{ ...askReplica({ host }), is: null }]
 }

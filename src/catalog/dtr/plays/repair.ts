@@ -7,12 +7,9 @@ import { type Making, replicaGoal } from './converge.ts'
 import { moveLoginsIfFailing } from './login.ts'
 import { haveImage, lane, readyForBootstrapper, section } from './ready.ts'
 
-/**
- * The survivor alone becomes the registry. Right before, it must still hold a database and still say that the registry does not work: one
- * that came back by itself needs no repair, and would lose its other members by one.
- */
-export function repair(making: Making, needs: readonly StepId[]): Step {
-  const { donor: survivor, run } = making
+/** Builds the step that rebuilds the registry from one survivor. The step refuses if the registry works again. */
+export function repair(context: Making, needs: readonly StepId[]): Step {
+  const { donor: survivor, run } = context
   return {
     id: `dtr.repair@${survivor.host}`,
     kind: 'dtr.repair',
@@ -21,25 +18,25 @@ export function repair(making: Making, needs: readonly StepId[]): Step {
     host: survivor.host,
     needs,
     requires: [
-      ...readyForBootstrapper(making),
+      ...readyForBootstrapper(context),
       { ...askReplica(survivor), is: { [survivor.id]: {} } },
-      { ...askWorks(making, survivor), is: { works: false } },
-      // A failing login gives the same server error as a lost majority.
-      ...run.dtr.replicas.map(one => ({ ...askMajority(one), is: { seen: false } })),
+      { ...askWorks(context, survivor), is: { works: false } },
+      // Check the quorum separately, because a failing login causes the same server error as a lost quorum.
+      ...run.dtr.replicas.map(replica => ({ ...askMajority(replica), is: { seen: false } })),
     ],
     during: [],
     run: [
-      haveImage(making),
+      haveImage(context),
       { exec: repairCommand(run, survivor), timeoutSeconds: RUN_LIMIT_SECONDS, failsOn: FATAL_LINE },
-      // The manager that checked its logins may have been lost with the other members.
+      // The UCP manager that verifies DTR's logins may have been lost too.
       { await: [{ ...askMajority(survivor), is: { seen: true } }], withinSeconds: 600 },
-      moveLoginsIfFailing(making, survivor),
-      { await: [...replicaIsUp(making, survivor), clusterIsWhole(making, survivor)], withinSeconds: 600 },
+      moveLoginsIfFailing(context, survivor),
+      { await: [...replicaIsUp(context, survivor), clusterIsWhole(context, survivor)], withinSeconds: 600 },
     ],
-    goal: [...replicaGoal(making, survivor), { ...askWorks(making, survivor), is: { works: true } }],
+    goal: [...replicaGoal(context, survivor), { ...askWorks(context, survivor), is: { works: true } }],
     withinSeconds: 300,
     risk: 'irreversible',
-    // The same survivor again loses nothing that the first run had not dropped; `requires` is asked once more before it.
+    // Safe to repeat: the preconditions are rechecked, and a second repair drops no more data.
     inDoubt: 'repeat',
     lane,
     takes: { p50Seconds: 90, p90Seconds: 600 },

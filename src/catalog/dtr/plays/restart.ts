@@ -4,9 +4,9 @@ import { askPing } from '../questions.ts'
 import { restartScript } from '../scripts.ts'
 import { lane, section } from './ready.ts'
 
-/** A replica that does not answer well though its storage is there again. */
+/** Builds the step that restarts a replica which stays unhealthy after a storage outage. */
 export function restart(replica: ReplicaSpec, needs: readonly StepId[]): Step {
-  const well: Check = { ...askPing(replica), is: { code: 200, healthy: true, database: true } }
+  const healthyCheck: Check = { ...askPing(replica), is: { code: 200, healthy: true, database: true } }
   return {
     id: `dtr.restart@${replica.host}`,
     kind: 'dtr.restart',
@@ -19,12 +19,12 @@ export function restart(replica: ReplicaSpec, needs: readonly StepId[]): Step {
     run: [
       { exec: { argv: ['sh', '-c', restartScript, 'runbook-dtr-restart', replica.id] }, timeoutSeconds: 600 },
     ],
-    goal: [well],
+    goal: [healthyCheck],
     withinSeconds: 600,
     risk: 'interrupts',
     inDoubt: 'repeat',
     lane,
     takes: { p50Seconds: 60, p90Seconds: 300 },
-    mayFollow: { checks: [well], hosts: [replica.host] },
+    mayFollow: { checks: [healthyCheck], hosts: [replica.host] },
   }
 }

@@ -5,19 +5,20 @@ import { startScript } from '../scripts.ts'
 import { type Making, replicaGoal } from './converge.ts'
 import { lane, section } from './ready.ts'
 
-/** A replica whose containers are there and stopped is started: its data is on that host. */
 export function start(
-  making: Making,
+  context: Making,
   replica: ReplicaSpec,
   needs: readonly StepId[],
-  /** Of several that are started together, the last one answers for all: before a majority runs none of them is well. */
-  together: readonly ReplicaSpec[] = [replica],
+  /** Replicas whose health this step waits for. None is healthy before a majority runs, so the last start waits. */
+  awaitedReplicas: readonly ReplicaSpec[] = [replica],
 ): Step {
   const step = startContainers(replica, needs)
-  return together.length === 0 ? step : { ...step, goal: together.flatMap(one => replicaGoal(making, one)) }
+  return awaitedReplicas.length === 0
+    ? step
+    : { ...step, goal: awaitedReplicas.flatMap(replica => replicaGoal(context, replica)) }
 }
 
-/** Starts the containers of a replica, without waiting for its health. */
+/** Builds the step that starts a replica's containers without waiting for its health. */
 export function startContainers(replica: Pick<ReplicaSpec, 'id' | 'host'>, needs: readonly StepId[]): Step {
   return {
     id: `dtr.start@${replica.host}`,

@@ -11,33 +11,29 @@ import type { Making } from './converge.ts'
 import { lastToCome } from './reconfigure.ts'
 import { haveImage, lane, readyForBootstrapper, section } from './ready.ts'
 
-/** How long a big registry may need for its links. */
+/** Timeout for the job that relinks blobs in a large registry. */
 const LINK_SECONDS = 6 * 3600
 
-/**
- * From the version that runs to the one that is wanted, minor by minor, each hop one run of the new bootstrapper: it replaces one
- * replica after the other by itself and may be run again after a failure. Nothing leads back. Which replica comes
- * when is not documented: a balancer of ours is steered meanwhile to those whose turn is not now.
- */
+/** Plans one irreversible upgrade step per minor version. Each step can be rerun after a failure. */
 export function upgrade(
-  making: Making,
+  context: Making,
   needs: readonly StepId[],
-  /** Ids of the members that are there then. */
+  /** Ids of the replicas that are members when the upgrade starts. */
   present: ReadonlySet<string>,
   part: HopsBeside = alone,
 ): readonly Step[] {
-  const { way, census } = making.intent
+  const { way, census } = context.intent
   if (way?.kind !== 'hops') return []
-  const { dtr } = making.wanted
-  const there = { ...dtr, replicas: dtr.replicas.filter(({ id }) => present.has(id)) }
-  const now: Making = { ...making, wanted: { ...making.wanted, dtr: there } }
+  const { dtr } = context.wanted
+  const presentDtr = { ...dtr, replicas: dtr.replicas.filter(({ id }) => present.has(id)) }
+  const stepContext: Making = { ...context, wanted: { ...context.wanted, dtr: presentDtr } }
   const steps: Step[] = []
   let from = census.version ?? ''
   way.versions.forEach((version, i) => {
     const after = steps.at(-1)
     steps.push(
       hop(
-        now,
+        stepContext,
         from,
         version,
         [part.before + i + 1, part.before + way.versions.length + part.after],
@@ -50,22 +46,22 @@ export function upgrade(
 }
 
 function hop(
-  making: Making,
+  context: Making,
   from: string,
   version: string,
-  [at, of]: readonly [number, number],
+  [hopNumber, hopCount]: readonly [number, number],
   needs: readonly StepId[],
 ): Step {
-  const { donor, ucp, wanted } = making
+  const { donor, ucp, wanted } = context
   const dtr = atVersion(wanted.dtr, version)
-  const now: Making = { ...making, dtr, run: { ...making.run, dtr } }
+  const stepContext: Making = { ...context, dtr, run: { ...context.run, dtr } }
   const count = dtr.replicas.length
-  const all = dtr.replicas.flatMap(one =>
-    at === of ? replicaIsUp(now, one) : replicaRuns(now, one, version),
+  const upgradedChecks = dtr.replicas.flatMap(replica =>
+    hopNumber === hopCount ? replicaIsUp(stepContext, replica) : replicaRuns(stepContext, replica, version),
   )
   const limitSeconds = (RUN_LIMIT_SECONDS + maxWaitSeconds(dtr)) * count
-  const steering = steer(making.topology, making.facts, lastToCome(now), limitSeconds + 600 * count)
-  const hops = of === 1 ? '' : ` (hop ${at} of ${of})`
+  const steering = steer(context.topology, context.facts, lastToCome(stepContext), limitSeconds + 600 * count)
+  const hops = hopCount === 1 ? '' : ` (hop ${hopNumber} of ${hopCount})`
   return {
     id: `dtr.upgrade@${donor.host}:${version}`,
     kind: 'dtr.upgrade',
@@ -74,31 +70,31 @@ function hop(
     host: donor.host,
     needs,
     requires: [
-      ...readyForBootstrapper(now),
-      trustIsOff(ucp, making.run.manager, making.facts),
-      ...dtr.replicas.map(one => ({
-        ...askMember(now, donor, one.id),
+      ...readyForBootstrapper(stepContext),
+      trustIsOff(ucp, context.run.manager, context.facts),
+      ...dtr.replicas.map(replica => ({
+        ...askMember(stepContext, donor, replica.id),
         is: { ok: true, fresh: true },
       })),
     ],
-    // One replica restarts at a time. With fewer than three every restart interrupts, which no order could help.
+    // One replica restarts at a time. With fewer than three replicas, every restart interrupts service.
     during: count < 3 ? [] : [{ ...askPing(donor), is: { code: 503, healthy: false, database: false } }],
     run: [
-      { await: [clusterIsWhole(now, donor)], withinSeconds: 600 },
-      ...(at > 1 && lineOf(from) === '2.6'
-        ? [{ await: [linksAreDone(now, donor)], withinSeconds: LINK_SECONDS }]
+      { await: [clusterIsWhole(stepContext, donor)], withinSeconds: 600 },
+      ...(hopNumber > 1 && lineOf(from) === '2.6'
+        ? [{ await: [linksAreDone(stepContext, donor)], withinSeconds: LINK_SECONDS }]
         : []),
-      haveImage(now),
+      haveImage(stepContext),
       ...steering.begin,
       {
-        exec: upgradeCommand(now.run, donor),
+        exec: upgradeCommand(stepContext.run, donor),
         timeoutSeconds: limitSeconds,
         failsOn: FATAL_LINE,
       },
-      { await: [...all, clusterIsWhole(now, donor)], withinSeconds: 600 * count },
+      { await: [...upgradedChecks, clusterIsWhole(stepContext, donor)], withinSeconds: 600 * count },
       ...steering.end,
     ],
-    goal: all,
+    goal: upgradedChecks,
     withinSeconds: 600,
     risk: 'irreversible',
     inDoubt: 'repeat',

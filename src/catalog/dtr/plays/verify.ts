@@ -3,14 +3,14 @@ import { clusterIsWhole } from '../questions.ts'
 import type { Making } from './converge.ts'
 import { section } from './ready.ts'
 
-/** Exactly the playbook's members, all fresh and well, every table ready, nothing at issue: asked through the donor. */
-export function whole(making: Making, needs: readonly StepId[]): Step {
-  const { donor, dtr } = making
+/** Builds the final step, which waits until exactly the playbook's replicas are healthy members. */
+export function whole(context: Making, needs: readonly StepId[]): Step {
+  const { donor, dtr } = context
   const goal = [
     clusterIsWhole(
-      making,
+      context,
       donor,
-      dtr.replicas.map(one => one.id),
+      dtr.replicas.map(replica => replica.id),
     ),
   ]
   return {
