@@ -6,6 +6,7 @@ import { factKey } from '../../src/plan/fact.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
 import { noPaint } from '../../src/views/layout.ts'
 import { changes, planOf, rehearsed } from './changes.ts'
+import { findMissingInMarkdown } from '../views/sameInMarkdown.ts'
 
 const made = new Map<string, Promise<SavedPlan>>()
 
@@ -18,11 +19,14 @@ describe.each(changes)('$name', change => {
 
   it.each([
     ['text', 'txt'],
-    ['md', 'md'],
     ['json', 'json'],
   ] as const)('as %s is what the golden file says', async (format, ending) => {
     const text = await render(await saved(), format, noPaint)
     await expect(text).toMatchFileSnapshot(`../golden/changes/${change.name}.${ending}`)
+  })
+
+  it('has the same steps and commands in Markdown as in text', async () => {
+    expect(await findMissingInMarkdown(await saved())).toEqual([])
   })
 
   it('is the same plan with the hosts in another order in the file', async () => {

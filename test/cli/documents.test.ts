@@ -20,6 +20,7 @@ import { playbookRules } from '../../src/catalog/rules.ts'
 import { noPaint } from '../../src/views/layout.ts'
 import { shipped } from '../shipped.ts'
 import { events } from '../views/sample.ts'
+import { findMissingInMarkdown } from '../views/sameInMarkdown.ts'
 
 const root = packageRoot()
 const examples = readdirSync(join(root, 'playbooks')).filter(name => name.endsWith('.yml'))
@@ -40,11 +41,14 @@ async function saved(path: string): Promise<SavedPlan> {
 describe.each(examples)('playbooks/%s', name => {
   it.each([
     ['text', 'txt'],
-    ['md', 'md'],
     ['json', 'json'],
   ] as const)('as %s is what the golden file says', async (format, ending) => {
     const text = await render(await saved(join('playbooks', name)), format, noPaint)
     await expect(text).toMatchFileSnapshot(`../golden/plans/${name.replace(/\.yml$/, '')}.${ending}`)
+  })
+
+  it('has the same steps and commands in Markdown as in text', async () => {
+    expect(await findMissingInMarkdown(await saved(join('playbooks', name)))).toEqual([])
   })
 
   it('makes a plan, facts and findings as their schemas say', async () => {

@@ -22,6 +22,7 @@ import { localReader, readPlaybook } from '../../src/playbook/read.ts'
 import type { Event } from '../../src/run/event.ts'
 import { openJournal, readJournal } from '../../src/run/journal.ts'
 import { mutated } from './mutated.ts'
+import { corpus } from '../playbook/corpus.ts'
 
 /** What no input may break. `make` is called once, so that what it reads is read once; `end` takes away what it made. */
 export interface Law {
@@ -135,7 +136,7 @@ export const laws: readonly Law[] = [
   {
     name: 'playbooks',
     make() {
-      const samples = [...texts('playbooks', '.yml'), ...texts('test/playbook/corpus', '.yml')]
+      const samples = [...texts('playbooks', '.yml'), ...corpus().map(({ loaded }) => loaded.source)]
       const read = localReader(join(root, 'playbooks'))
       return {
         property: fc.property(mutated(samples), text => {

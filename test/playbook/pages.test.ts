@@ -5,6 +5,7 @@ import { pages as certificatePages } from '../../src/catalog/ownCertificates.ts'
 import { rulePages } from '../../src/catalog/rules.ts'
 import { pages } from '../../src/playbook/pages.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
+import { loadBalancer } from '../../src/catalog/loadBalancer/index.ts'
 import { corpus } from './corpus.ts'
 
 const all = [...pages, ...rulePages]
@@ -57,7 +58,7 @@ it('every code written in the sources of reader and rules has a page', () => {
     }),
   )
   expect(written.size).toBeGreaterThan(70)
-  // Whether certificates are right, their files say.
-  const known = [...codes, ...certificatePages.map(({ code }) => code)]
+  // Files of certificates and the balancers' hosts are needed for these.
+  const known = [...codes, ...[...certificatePages, ...loadBalancer.pages].map(({ code }) => code)]
   expect([...written].filter(code => !known.includes(code))).toEqual([])
 })

@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { readLine } from '../cli/readLine.ts'
-import { versions } from './versions.ts'
+import { unpackReleases } from './versions.ts'
 
 /** Flags that take no value, which commands.md does not say. */
 const switches = [
   ...['json', 'offline', 'rehearse', 'replan', 'detailed-exitcode', 'prune', 'dry-run', 'yes', 'one-by-one'],
-  ...['force', 'write', 'watch', 'sign'],
+  ...['force', 'write', 'watch', 'sign', 'cutover', 'back', 'wait'],
 ]
 
 interface Taken {
@@ -56,7 +56,7 @@ function commandsIn(text: string): readonly Command[] {
     })
 }
 
-describe.each(versions)('the commands of %s', (_, released) => {
+describe.each(unpackReleases())('the commands of %s', (_, released) => {
   const text = readFileSync(join(released, 'commands.md'), 'utf8')
   const commands = commandsIn(text)
 

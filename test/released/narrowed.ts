@@ -57,10 +57,14 @@ export function narrowed(
   return found
 }
 
-/** The same pattern, with one more character or group that may be left out, or one more way at its end. */
+/** The same pattern, with one more character or group that may be left out, one more way at its end, or more signs at the end of a class. */
 function takesMore(was: unknown, is: unknown): boolean {
   if (typeof was !== 'string' || typeof is !== 'string') return false
-  const more = [...is.matchAll(/(?:[^()|\\]|\([^()]*\))\?/g), ...is.matchAll(/\|[^()|]*$/g)]
+  const more = [
+    ...is.matchAll(/(?:[^()|\\]|\([^()]*\))[?*]/g),
+    ...is.matchAll(/\|[^()|]*$/g),
+    ...is.matchAll(/(?<=\[[^^\]][^\]]*)[$+]+(?=-?\])/g),
+  ]
   return more.some(({ 0: { length }, index }) => is.slice(0, index) + is.slice(index + length) === was)
 }
 

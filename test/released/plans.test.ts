@@ -10,7 +10,7 @@ import { requireApprovals } from '../../src/workflow/review/approvals.ts'
 import { exits } from '../../src/workflow/terminal/exit.ts'
 import { heard } from '../cli/heard.ts'
 import { typed } from '../cli/readLine.ts'
-import { versions } from './versions.ts'
+import { unpackReleases } from './versions.ts'
 
 /** Steps that a playbook has no more, or has now, for a reason: where what was planned then was wrong. By version and playbook. */
 const corrected: {
@@ -49,7 +49,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 const ymlIn = (path: string): readonly string[] => readdirSync(path).filter(name => name.endsWith('.yml'))
 
-describe.each(versions)('what %s wrote', { timeout: 60_000 }, (version, released) => {
+describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, released) => {
   const here = join(folder, version)
   cpSync(released, here, { recursive: true })
   const said = heard(here)

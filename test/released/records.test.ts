@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { keptDrill, keptPlan } from '../../src/drills/folder.ts'
 import { planDigest } from '../../src/plan/canonical.ts'
@@ -9,12 +9,12 @@ import { runOf } from '../../src/workflow/runs/openCommands.ts'
 import { keptRun } from '../../src/workflow/runs/runFolder.ts'
 import { heard } from '../cli/heard.ts'
 import { typed } from '../cli/readLine.ts'
-import { versions } from './versions.ts'
+import { unpackReleases } from './versions.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-released-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-describe.each(versions)('what %s recorded', { timeout: 60_000 }, (version, released) => {
+describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (version, released) => {
   const here = join(folder, version)
   cpSync(released, here, { recursive: true })
   const said = heard(here)
@@ -24,11 +24,11 @@ describe.each(versions)('what %s recorded', { timeout: 60_000 }, (version, relea
     return said.out
   }
 
+  const interrupted = readdirSync(join(here, 'interrupted'))
   it.each([
     ['runs/.runbook/runs', 'done'],
     ['backups/runs', 'done'],
-    ['interrupted/in-window/.runbook/runs', 'not ended'],
-    ['interrupted/after-window/.runbook/runs', 'not ended'],
+    ...interrupted.map(name => [`interrupted/${name}/.runbook/runs`, 'not ended'] as const),
   ])('the runs in %s: %s', async (runsDir, outcome) => {
     const ids = readdirSync(join(here, runsDir)).sort()
     const lines = (await run('history', '--runs-dir', runsDir, '--json')).trim().split('\n')
@@ -66,10 +66,15 @@ describe.each(versions)('what %s recorded', { timeout: 60_000 }, (version, relea
 
   it('a backup set is listed, and whole', async () => {
     const at = join(here, 'backups')
-    const [set = ''] = readdirSync(at).filter(name => existsSync(join(at, name, 'set.json')))
-    // The playbook's store is a folder beside it.
-    cpSync(join(at, set), join(at, 'backups', set), { recursive: true })
-    expect(await run('backup', 'list', 'backups/minimal.yml')).toMatch(new RegExp(`^${set} .*\n  complete`))
-    expect(await run('backup', 'verify', 'backups/minimal.yml')).toContain(`set ${set} is complete`)
+    const [playbook = ''] = readdirSync(at).filter(name => name.endsWith('.yml'))
+    const [record = ''] = readdirSync(at, { recursive: true, encoding: 'utf8' }).filter(
+      path => basename(path) === 'set.json',
+    )
+    const set = basename(dirname(record))
+    // The playbook expects its store and its certificates beside it.
+    if (dirname(record) === set) cpSync(join(at, set), join(at, 'backups', set), { recursive: true })
+    cpSync(join(here, 'playbooks/files'), join(at, 'files'), { recursive: true })
+    expect(await run('backup', 'list', `backups/${playbook}`)).toMatch(new RegExp(`^${set} .*\n  complete`))
+    expect(await run('backup', 'verify', `backups/${playbook}`)).toContain(`set ${set} is complete`)
   })
 })

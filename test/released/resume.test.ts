@@ -1,5 +1,14 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir, uptime, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
@@ -8,7 +17,7 @@ import type { Origin } from '../../src/workflow/runs/runFolder.ts'
 import { heard } from '../cli/heard.ts'
 import { typed } from '../cli/readLine.ts'
 import { noSshd, type Sshd, startSshd } from '../hosts/sshd.ts'
-import { versions } from './versions.ts'
+import { unpackReleases } from './versions.ts'
 
 /**
  * Runs that a released version began, and whose controller was killed, are wound up by this one over a real sshd. For that host, /var/lib,
@@ -97,7 +106,11 @@ const cases: readonly Case[] = [
   { name: 'by an older minor version', at: 'after-window', ended: [...short, 'long'], isOlder: true },
 ]
 
-describe.skipIf(why !== undefined).each(versions)('a run of %s', (_, released) => {
+const releases = unpackReleases()
+const releasesWith = (run: string) =>
+  releases.filter(([, released]) => existsSync(join(released, 'interrupted', run)))
+
+describe.skipIf(why !== undefined).each(releasesWith('in-window'))('a run of %s', (_, released) => {
   it.concurrent.each(cases)(
     'that was interrupted $name is wound up, with each effect once',
     async ({ at, ended, isUp, isAtWork, isOlder }) => {
@@ -148,3 +161,39 @@ describe.skipIf(why !== undefined).each(versions)('a run of %s', (_, released) =
     120_000,
   )
 })
+
+it.skipIf(why !== undefined).each(releasesWith('owed'))(
+  'a restart that a run of %s still owed is done, once',
+  async (_, released) => {
+    const root = mkdtempSync(join(tmpdir(), 'runbook-released-'))
+    folders.push(root)
+    cpSync(join(released, 'interrupted/owed'), root, { recursive: true })
+    for (const folder of ['lib', 'log', 'tmp']) mkdirSync(join(root, folder))
+    execFileSync('tar', ['-xzf', join(root, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
+    writeFileSync(join(root, 'tmp/long'), 'done\n')
+    const [run = ''] = readdirSync(join(root, '.runbook/runs'))
+    const path = join(root, '.runbook/runs', run, 'run.json')
+    const origin = JSON.parse(readFileSync(path, 'utf8')) as Origin
+    writeFileSync(path, JSON.stringify({ ...origin, playbook: join(root, 'site.yml') }))
+    const ownEtc = `mkdir /run/upper /run/work && echo port=8080 >/run/upper/app.conf &&
+    mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc || exit`
+    const sshd = await startSshd([], {}, isolated(root, ownEtc))
+    servers.push(sshd)
+    const said = heard(root, {
+      clock: demoClock(Date.now(), 8),
+      detour: {
+        at: host => ({
+          ...host,
+          address: '127.0.0.1',
+          port: sshd.port,
+          identityFile: join(sshd.folder, 'client'),
+        }),
+        options: { knownHosts: sshd.knownHosts },
+      },
+    })
+    expect(await typed(['resume', run, '--output', 'plain'], said.io), said.out + said.err).toBe(0)
+    expect(readFileSync(join(root, 'tmp/restarts'), 'utf8')).toBe('restarted\n')
+    expect(existsSync(join(root, 'lib/runbook/owed/owed/restart@a/settings'))).toBe(false)
+  },
+  120_000,
+)

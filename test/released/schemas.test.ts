@@ -3,14 +3,14 @@ import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { packageRoot } from '../../src/workflow/terminal/package.ts'
 import { narrowed } from './narrowed.ts'
-import { versions } from './versions.ts'
+import { unpackReleases } from './versions.ts'
 
 const schemasIn = (folder: string): { readonly [name: string]: unknown } =>
   Object.fromEntries(
     readdirSync(folder).map(name => [name, JSON.parse(readFileSync(join(folder, name), 'utf8')) as unknown]),
   )
 
-describe.each(versions)('the schemas of %s', (_, released) => {
+describe.each(unpackReleases())('the schemas of %s', (_, released) => {
   const [then, now] = [schemasIn(join(released, 'schemas')), schemasIn(join(packageRoot(), 'schemas'))]
   it.each(Object.keys(then))('%s accepts what it accepted', file => {
     const at = (files: typeof then) => ({ schema: files[file], file, files })

@@ -1,10 +1,25 @@
-import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { extract } from 'tar'
+import { afterAll } from 'vitest'
 import { packageRoot } from '../../src/workflow/terminal/package.ts'
 
-const root = join(packageRoot(), 'test/fixtures/released')
+const archives = join(packageRoot(), 'test/fixtures/released')
 
-/** Released versions whose files are kept: the commit, and the folder with what it wrote. */
-export const versions: readonly (readonly [string, string])[] = readdirSync(root, { withFileTypes: true })
-  .filter(one => one.isDirectory())
-  .map(({ name }) => [name, join(root, name)])
+/** Unpacks what each released version wrote, until the calling test file has ended. Returns each version's commit and folder. */
+export function unpackReleases(): readonly (readonly [string, string])[] {
+  const root = mkdtempSync(join(tmpdir(), 'runbook-releases-'))
+  afterAll(() => {
+    rmSync(root, { recursive: true, force: true })
+  })
+  return readdirSync(archives)
+    .filter(name => name.endsWith('.tar.gz'))
+    .map(name => {
+      const version = basename(name, '.tar.gz')
+      const cwd = join(root, version)
+      mkdirSync(cwd)
+      extract({ file: join(archives, name), cwd, sync: true })
+      return [version, cwd]
+    })
+}

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { gunzipSync } from 'node:zlib'
 import { Ajv, type ValidateFunction } from 'ajv'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
@@ -13,7 +14,9 @@ const io = { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as I
 let fits: ValidateFunction
 beforeAll(() => {
   const { id, ...schema } = JSON.parse(
-    readFileSync('test/fixtures/sarif/sarif-2.1.0-rtm.5.json', 'utf8').replace(/"\$schema": "[^"]*",/, ''),
+    gunzipSync(readFileSync('test/fixtures/sarif/sarif-2.1.0-rtm.5.json.gz'))
+      .toString()
+      .replace(/"\$schema": "[^"]*",/, ''),
   ) as { readonly id: string }
   const ajv = new Ajv({ strict: false, unicodeRegExp: false })
   ajv.addFormat('uri', text => URL.canParse(text))

@@ -1,20 +1,3 @@
-runbook: 1
-name: broken
-hosts:
-  m1: { address: 198.51.100.11 }
-  d1: { address: 198.51.100.21 }
-docker:
-  version: '19.03'
-ucp:
-  version: 3.2.6
-  managers: [m1]
-  adminPassword: env:UCP_ADMIN_PASSWORD
-dtr:
-  version: 2.7.6
-  externalUrl: https://dtr.example.com
-  replicas:
-    - host: d1
-storage:
-  kind: local
+# with base
 accept:
   - { code: RB0312, reason: we know better }  # ! RB0210 delete

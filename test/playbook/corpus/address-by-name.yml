@@ -1,18 +1,4 @@
-runbook: 1
-name: broken
+# with base
 hosts:
   m1: { address: 198.51.100.11 }
   d1: { address: d1.example.com }  # ! RB0334 IP address
-docker:
-  version: '19.03'
-ucp:
-  version: 3.2.6
-  managers: [m1]
-  adminPassword: env:UCP_ADMIN_PASSWORD
-dtr:
-  version: 2.7.6
-  externalUrl: https://dtr.example.com
-  replicas:
-    - host: d1
-storage:
-  kind: local

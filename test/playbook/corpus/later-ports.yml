@@ -1,8 +1,4 @@
-runbook: 1
-name: broken
-hosts:
-  m1: { address: 198.51.100.11 }
-  d1: { address: 198.51.100.21 }
+# with base
 docker:
   version: '25.0'
 ucp:
@@ -17,5 +13,3 @@ dtr:
     - host: d1
       httpPort: 9091  # ! RB0709
       httpsPort: 9100  # ! RB0709
-storage:
-  kind: local

@@ -1,5 +1,4 @@
-runbook: 1
-name: broken
+# with base
 hosts:
   m1: { address: 198.51.100.11 }
   m2: { address: 198.51.100.12 }
@@ -9,8 +8,6 @@ hosts:
   d3: { address: 198.51.100.23 }
   w1: { address: 198.51.100.31 }
   lb1: { address: 198.51.100.10 }
-docker:
-  version: '19.03'
 ucp:
   version: 3.2.6
   managers: [m1, m2, m3]

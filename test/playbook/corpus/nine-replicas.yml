@@ -1,5 +1,4 @@
-runbook: 1
-name: broken
+# with base
 hosts:
   m1: { address: 198.51.100.11 }
   m2: { address: 198.51.100.12 }
@@ -15,8 +14,6 @@ hosts:
   e3: { address: 198.51.100.63 }
   e4: { address: 198.51.100.64 }
   e5: { address: 198.51.100.65 }
-docker:
-  version: '19.03'
 ucp:
   version: 3.2.6
   managers: [m1, m2, m3]

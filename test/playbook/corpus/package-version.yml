@@ -1,21 +1,6 @@
-runbook: 1
-name: broken
-hosts:
-  m1: { address: 198.51.100.11 }
-  d1: { address: 198.51.100.21 }
+# with base
 docker:
   version: '19.03'
   install:
     manager: apt
     packages: ['docker-ee=5:18.09.1~3-0~ubuntu-bionic']  # ! RB0406 agree
-ucp:
-  version: 3.2.6
-  managers: [m1]
-  adminPassword: env:UCP_ADMIN_PASSWORD
-dtr:
-  version: 2.7.6
-  externalUrl: https://dtr.example.com
-  replicas:
-    - host: d1
-storage:
-  kind: local

@@ -1,18 +1,6 @@
-runbook: 1
-name: broken
-hosts:
-  m1: { address: 198.51.100.11 }
-  d1: { address: 198.51.100.21 }
-docker:
-  version: '19.03'
-ucp:
-  version: 3.2.6
-  managers: [m1]
-  adminPassword: env:UCP_ADMIN_PASSWORD
+# with base
 dtr:
   version: 2.7.6
   externalUrl: https://dtr.example.com
   replicas:
     - { host: d1, httpPort: 443 }  # ! RB0708 change one
-storage:
-  kind: local

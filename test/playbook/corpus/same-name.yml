@@ -1,5 +1,4 @@
-runbook: 1
-name: broken
+# with base
 hosts:
   m1: { address: 198.51.100.11 }  # ! RB0332 rename
   m2: { address: 198.51.100.12 }
@@ -10,8 +9,6 @@ hosts:
   w1: { address: 198.51.100.31 }
   lb1: { address: 198.51.100.10 }
   M1: { address: 198.51.100.41 }
-docker:
-  version: '19.03'
 ucp:
   version: 3.2.6
   managers: [m1, m2, m3]

@@ -1,8 +1,4 @@
-runbook: 1
-name: broken
-hosts:
-  m1: { address: 198.51.100.11 }
-  d1: { address: 198.51.100.21 }
+# with base
 docker:
   version: '23.0'
 ucp:

@@ -1,18 +1,5 @@
-runbook: 1
-name: broken
-hosts:
-  m1: { address: 198.51.100.11 }
-  d1: { address: 198.51.100.21 }
-docker:
-  version: '19.03'
+# with base
 ucp:
   version: 2.2.5  # ! RB0405 3.x
   managers: [m1]
   adminPassword: env:UCP_ADMIN_PASSWORD
-dtr:
-  version: 2.7.6
-  externalUrl: https://dtr.example.com
-  replicas:
-    - host: d1
-storage:
-  kind: local

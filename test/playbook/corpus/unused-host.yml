@@ -1,19 +1,5 @@
-runbook: 1
-name: broken
+# with base
 hosts:
   m1: { address: 198.51.100.11 }
   d1: { address: 198.51.100.21 }
   x9: { address: 198.51.100.99 }  # ! RB0211 delete it
-docker:
-  version: '19.03'
-ucp:
-  version: 3.2.6
-  managers: [m1]
-  adminPassword: env:UCP_ADMIN_PASSWORD
-dtr:
-  version: 2.7.6
-  externalUrl: https://dtr.example.com
-  replicas:
-    - host: d1
-storage:
-  kind: local

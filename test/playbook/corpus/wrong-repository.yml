@@ -1,10 +1,4 @@
-runbook: 1
-name: broken
-hosts:
-  m1: { address: 198.51.100.11 }
-  d1: { address: 198.51.100.21 }
-docker:
-  version: '19.03'
+# with base
 ucp:
   version: 3.2.6
   repository: mirantis  # ! RB0404 'docker'
@@ -16,5 +10,3 @@ dtr:
   externalUrl: https://dtr.example.com
   replicas:
     - host: d1
-storage:
-  kind: local
