@@ -28,7 +28,7 @@ describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (versio
   it.each([
     ['runs/.runbook/runs', 'done'],
     ['backups/runs', 'done'],
-    ...interrupted.map(name => [`interrupted/${name}/.runbook/runs`, 'not ended'] as const),
+    ...interrupted.map((name): [string, string] => [`interrupted/${name}/.runbook/runs`, 'not ended']),
   ])('the runs in %s: %s', async (runsDir, outcome) => {
     const ids = readdirSync(join(here, runsDir)).sort()
     const lines = (await run('history', '--runs-dir', runsDir, '--json')).trim().split('\n')

@@ -71,8 +71,11 @@ export function withoutNewMembers(topology: Topology, facts: Facts): Topology {
     const answers = answerTo(query, facts)
     return answers && 'marks' in answers ? Object.keys(objectOf(answers.marks)) : []
   })
-  const isNew = (host: HostName): boolean =>
-    answerTo(askMember(registry, host), facts) === null && !marks.includes(host)
+  const isNew = (host: HostName): boolean => {
+    const member = answerTo(askMember(registry, host), facts)
+    // A host that was pruned keeps its package, and has lost its marker.
+    return (member === null || (member?.code === 0 && marks.length > 0)) && !marks.includes(host)
+  }
   return { ...topology, registry: { ...registry, hosts: registry.hosts.filter(host => !isNew(host)) } }
 }
 

@@ -172,6 +172,10 @@ describe('a rolling change of the registry', () => {
     const { estate, failures } = await apply({ ...fewer, prune: true }, whole)
     expect([failures, runningOn(estate, 'r3'), inService(estate)]).toEqual([[], undefined, ['r1', 'r2']])
     expect(await findingsOf(fewer, estate, 'RB1054')).toEqual([])
+    // Added again, it is a new member, and no lost one.
+    expect(fitting({ topology, facts: await look(topology, stageOf(topology, estate)), lost: [] })).toEqual(
+      [],
+    )
   })
 })
 
