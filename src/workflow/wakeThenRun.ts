@@ -14,10 +14,12 @@ const OF_STOPPED_CLUSTER = ['RB1101', 'RB1102', 'RB0885', 'RB0888', 'RB0893']
 export async function wakeThenRun(request: PlanRequest, args: RunArgs, io: Io): Promise<number> {
   const { topology, without: lost } = request.playbook
   const cluster = { isStopped: false }
-  const defer = ({ findings, facts }: Survey): boolean => {
-    cluster.isStopped =
-      findings.some(({ code }) => OF_STOPPED_CLUSTER.includes(code)) &&
-      powerCut.applies({ topology, facts, lost }).length === 0
+  const defer = ({ findings, facts, plan }: Survey): boolean => {
+    // A join needs the member list: a dead member that the plan does not know of would hold it up.
+    const needsMembers =
+      findings.some(({ code }) => OF_STOPPED_CLUSTER.includes(code)) ||
+      plan.steps.some(({ kind }) => kind === 'dtr.join')
+    cluster.isStopped = needsMembers && powerCut.applies({ topology, facts, lost }).length === 0
     return cluster.isStopped
   }
   const first = await planAndRun({ ...request, defer }, args, io)
