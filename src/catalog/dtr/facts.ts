@@ -1,4 +1,4 @@
-import type { Fact } from '../../plan/fact.ts'
+import type { Exit, Fact } from '../../plan/fact.ts'
 import { atLeast } from '../../plan/version.ts'
 import type { Json, Value } from '../../plan/step.ts'
 import {
@@ -142,7 +142,12 @@ export const cluster: Fact<OrRefused<Cluster>> = {
     argv: ['sh', '-c', clusterScript, 'runbook-dtr-cluster', textArg(args, 'port')],
     stdin: curlUser(args),
   }),
-  parse: exit => (exit.code === 7 ? null : exit.code === 0 ? readClusterStatus(exit.stdout) : undefined),
+  parse: exit => (hasNoListener(exit) ? null : exit.code === 0 ? readClusterStatus(exit.stdout) : undefined),
+}
+
+/** True also if the engine's proxy accepts the connection and closes it at once, as it does for a front container that is not up. */
+function hasNoListener({ code, stderr }: Exit): boolean {
+  return code === 7 || (code === 35 && /SSL_ERROR_SYSCALL|unexpected eof|reset by peer/i.test(stderr))
 }
 
 /** One member's state according to the database. Unknown if the queried replica is not listening. */

@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { asleep } from '../../../src/catalog/docker/asleep.ts'
+import { cluster as clusterFact } from '../../../src/catalog/dtr/facts.ts'
 import { twinDtr } from '../../../src/catalog/dtr/state.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { bareEstate, osOf } from '../../../src/catalog/os/bareHost.ts'
@@ -88,4 +89,10 @@ it('takes a data folder that was not read to its end for one that may hold anyth
   })
   expect(read('member\n')).toMatchObject({ readable: false })
   expect(read('unreadable\nend\n')).toMatchObject({ readable: false })
+})
+
+it('takes a published port with nothing behind it for a replica that can be started', () => {
+  const read = (stderr: string) => clusterFact.parse({ code: 35, stdout: '', stderr }, undefined)
+  expect(read('curl: (35) OpenSSL SSL_connect: SSL_ERROR_SYSCALL in connection to 127.0.0.1:443')).toBeNull()
+  expect(read('curl: (35) error:0A000410:SSL routines::sslv3 alert handshake failure')).toBeUndefined()
 })
