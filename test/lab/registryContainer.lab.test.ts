@@ -36,16 +36,17 @@ describe.skipIf(reason !== undefined)('the open registry in containers on real h
   let site: Site
   let tokens: TokenServer
   beforeAll(async () => {
-    site = await raiseExample('registry-ha.yml', { spare: ['c1'] })
+    // The lab's Debian 13 has an engine, but not Docker's client.
+    site = await raiseExample('registry-ha.yml', { spare: ['c1'], quick: true })
     lab = site.lab
     await Promise.all(members.map(host => lab.host(host).must(OFFER)))
     await introduceRegistry(site, lab.host('c1'))
     tokens = await startTokenServer(site.env.ALICE_PASSWORD, machineAddress(lab.layout))
   })
   afterAll(async () => {
-    await tokens.done()
     await labDown()
     site.discard()
+    await tokens.done()
   })
 
   const done = (...words: string[]): Promise<string> => site.done(...words)
