@@ -65,7 +65,7 @@ describe.skipIf(reason !== undefined)('the open registry in containers on real h
       expect(told.out).not.toContain(secret)
     const at = `ssh://root@${lab.host('r1').address}`
     const keys = ['--identity-file', lab.keyPath, '--known-hosts', lab.knownHostsPath]
-    const balancer = ['lb1', 'lb2'].flatMap(host => ['--balancer', `${host}=${lab.host(host).address}`])
+    const balancer = ['--balancer', ['lb1', 'lb2'].map(host => `${host}=${lab.host(host).address}`).join()]
     const read = await done('init', '--from', at, ...keys, ...balancer, '--out', 'read.yml')
     expect(readFileSync(join(site.directory, 'read.yml'), 'utf8')).toContain(`image: ${image}`)
     expect(read).toContain('its plan is empty')
