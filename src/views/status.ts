@@ -6,37 +6,37 @@ import { visibleInside, visibleJson } from '../plan/visible.ts'
 import { count, cut, noPaint, ofHost, type Paint, table, wrap } from './layout.ts'
 import { share, spareWords } from './marginWords.ts'
 
-/** What is there now. */
+/** The current state of a cluster, as shown by `runbook status`. */
 export interface StatusReport {
   readonly name: string
-  /** When it was looked at, RFC 3339 in UTC. */
+  /** Time of the check, as RFC 3339 in UTC. */
   readonly at: string
-  /** Products as a whole, in order of need. */
+  /** Health of each product, in dependency order. */
   readonly health: readonly ProductHealth[]
   readonly rows: readonly StatusRow[]
   readonly quorums: { readonly [name: string]: Margin }
-  /** Steps of the playbook that do not hold. 'depend': some of it could not be seen. */
+  /** Steps that an apply would run. 'depend' means that the step's state could not be fully checked. */
   readonly drift: readonly {
     readonly step: string
     readonly title: string
     readonly will: 'run' | 'depend'
   }[]
-  /** What rules say of what was seen; the playbook's own mistakes are for `validate`. */
+  /** Problems found on the hosts. Mistakes in the playbook itself are reported by `validate`. */
   readonly findings: readonly Pick<Finding, 'code' | 'severity' | 'message' | 'help' | 'host'>[]
-  /** Hosts that could not be asked, with the reason. */
+  /** Error message for each unreachable host. */
   readonly unreachable: { readonly [host: string]: string }
-  /** Names of the recipes of `recover` that the hosts point to. */
+  /** Names of the `recover` recipes that match the observed state. */
   readonly recipes?: readonly string[]
-  /** Drills of this playbook that were not carried out for real within their cadence. */
+  /** Drills that have not run on real hosts within their required interval. */
   readonly overdue?: readonly OverdueDrill[]
-  /** The run that holds the hosts. `interrupted`: its process is gone, and it has not ended. */
+  /** The run that has locked the hosts. `interrupted` is true if its process died before the run ended. */
   readonly run?: {
     readonly id: string
     readonly interrupted: boolean
     readonly by: string
     readonly since: string
   }
-  /** What to type, most urgent first; empty when nothing is to be done. */
+  /** Suggested commands, most urgent first. Empty if nothing needs to be done. */
   readonly next: readonly string[]
 }
 
@@ -44,36 +44,33 @@ export interface OverdueDrill {
   readonly drill: string
   readonly file: string
   readonly everyDays: number
-  /** Since the last one; absent: never. */
+  /** Days since the drill last ran. Undefined if it never ran. */
   readonly days?: number
 }
 
-/** One word for all of it. 'lost': a majority is gone for sure. */
+/** State of the whole cluster. 'lost' means that a quorum has definitely lost its majority. */
 export type Overall = StatusRow['state'] | 'lost'
 
 const MOST_SHOWN = 20
 
-/** The worst word of all products, rows, groups and findings: 'ok' only when nothing is amiss or unknown. */
+/** Returns the worst state of all products, rows, quorums and findings. */
 export function overall(report: Omit<StatusReport, 'next'>): Overall {
   const { health, rows, quorums, findings, unreachable } = report
-  if (health.some(one => one.state === 'lost')) return 'lost'
+  if (health.some(product => product.state === 'lost')) return 'lost'
   const states = [
     ...rows.map(row => row.state),
-    ...health.map(one => (one.state === 'healthy' ? 'ok' : one.state)),
+    ...health.map(product => (product.state === 'healthy' ? 'ok' : product.state)),
   ]
-  const short = Object.values(quorums).some(margin => margin.up < margin.members)
+  const isMemberDown = Object.values(quorums).some(margin => margin.up < margin.members)
   if (states.includes('unknown') || Object.keys(unreachable).length > 0) return 'unknown'
   if (states.length > 0 && states.every(state => state === 'absent')) return 'absent'
   const refused = findings.some(({ severity }) => severity === 'error')
-  return short || refused || states.some(state => state !== 'ok') ? 'degraded' : 'ok'
+  return isMemberDown || refused || states.some(state => state !== 'ok') ? 'degraded' : 'ok'
 }
 
-/**
- * Who is silent, verdicts, the groups that need a majority, a table of what is there, what is not as declared, what to do. What is wrong
- * comes first: `--watch` has room for the first lines only. 80 columns.
- */
-export function statusText(given: StatusReport, paint: Paint = noPaint): string {
-  const report = visibleInside(given)
+/** Renders the status for the terminal. Problems come first, because `--watch` may only have room for the first lines. */
+export function statusText(rawReport: StatusReport, paint: Paint = noPaint): string {
+  const report = visibleInside(rawReport)
   const state = overall(report)
   return [
     `${paint.bold(report.name)}: ${stateColour(state, paint)(state)}`,
@@ -98,16 +95,15 @@ export function statusText(given: StatusReport, paint: Paint = noPaint): string 
     .concat('\n')
 }
 
-/** One line that says how it is, for where nothing may be drawn. */
-export function statusLine(given: StatusReport): string {
-  const report = visibleInside(given)
-  const verdicts = report.health.map(one => `${one.product} ${one.verdict.join(' and ')}`)
+/** Renders the status as a single line, for output that cannot be redrawn. */
+export function statusLine(rawReport: StatusReport): string {
+  const report = visibleInside(rawReport)
+  const verdicts = report.health.map(product => `${product.product} ${product.verdict.join(' and ')}`)
   const margins = Object.entries(report.quorums).map(([name, margin]) => `${name} ${share(margin)}`)
   const drift = report.drift.length === 0 ? [] : [count(report.drift.length, 'change') + ' to the playbook']
   return [`${report.at} ${report.name}: ${overall(report)}`, ...verdicts, ...margins, ...drift].join('; ')
 }
 
-/** The same as one canonical JSON document and a newline. */
 export function statusDocument(report: StatusReport): string {
   return `${visibleJson(canonical({ format: 'runbook.status/1', state: overall(report), ...report }))}\n`
 }
@@ -141,11 +137,11 @@ function verdicts(health: readonly ProductHealth[], paint: Paint): readonly stri
   return [
     '',
     ...lines.flatMap((line, i) => {
-      const one = health[i - 1]
-      if (one === undefined) return [paint.dim(line)]
-      const word = one.verdict.join(', ')
+      const product = health[i - 1]
+      if (product === undefined) return [paint.dim(line)]
+      const word = product.verdict.join(', ')
       return wrap(line, paint.columns, indent).map((part, j) =>
-        j === 0 ? part.replace(word, stateColour(one.state, paint)(word)) : part,
+        j === 0 ? part.replace(word, stateColour(product.state, paint)(word)) : part,
       )
     }),
   ]
@@ -158,8 +154,11 @@ function versionWords(versions: readonly string[], wanted: string): string {
   return `${versions.join(', ')}${mixed}${isWanted ? '' : `, wants ${wanted}`}`
 }
 
-function rowLines(all: readonly StatusRow[], paint: Paint): readonly string[] {
-  const rows = [...all.filter(row => row.state !== 'ok'), ...all.filter(row => row.state === 'ok')]
+function rowLines(unsortedRows: readonly StatusRow[], paint: Paint): readonly string[] {
+  const rows = [
+    ...unsortedRows.filter(row => row.state !== 'ok'),
+    ...unsortedRows.filter(row => row.state === 'ok'),
+  ]
   const colour = { ok: paint.green, degraded: paint.yellow, absent: paint.dim, unknown: paint.red }
   const heads = table([
     ['STATE', 'ITEM', 'HOST', 'DETAIL'],
@@ -173,7 +172,7 @@ function rowLines(all: readonly StatusRow[], paint: Paint): readonly string[] {
       const row = rows[i - 1]
       if (row === undefined) return [paint.dim(line)]
       const whole = wrap(`${line.padEnd(indent)}${row.detail}`, paint.columns, hang)
-      return whole.map((one, j) => (j === 0 ? one.replace(row.state, colour[row.state](row.state)) : one))
+      return whole.map((part, j) => (j === 0 ? part.replace(row.state, colour[row.state](row.state)) : part))
     }),
   ]
 }
@@ -190,7 +189,7 @@ function quorumLines(quorums: StatusReport['quorums'], paint: Paint): readonly s
 
 function driftLines(drift: StatusReport['drift'], paint: Paint): readonly string[] {
   if (drift.length === 0) return ['', `${paint.bold('Drift')}: none, all is as the playbook says`]
-  const sure = drift.filter(one => one.will === 'run').length
+  const sure = drift.filter(step => step.will === 'run').length
   const parts = [
     count(sure, 'change'),
     ...(sure < drift.length ? [`${drift.length - sure} that could not be seen`] : []),
@@ -213,11 +212,12 @@ function findingLines(findings: StatusReport['findings'], paint: Paint): readonl
   return [
     '',
     paint.bold(`Findings (${findings.length})`),
-    ...findings.flatMap(one => [
-      ...wrap(`  ${one.severity} ${one.code}: ${one.message}`, paint.columns, '    ').map((line, i) =>
-        i === 0 ? line.replace(one.severity, colour[one.severity](one.severity)) : line,
+    ...findings.flatMap(finding => [
+      ...wrap(`  ${finding.severity} ${finding.code}: ${finding.message}`, paint.columns, '    ').map(
+        (line, i) =>
+          i === 0 ? line.replace(finding.severity, colour[finding.severity](finding.severity)) : line,
       ),
-      ...(one.help === undefined ? [] : wrap(`    = help: ${one.help}`, paint.columns, '      ')),
+      ...(finding.help === undefined ? [] : wrap(`    = help: ${finding.help}`, paint.columns, '      ')),
     ]),
   ]
 }

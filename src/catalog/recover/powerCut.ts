@@ -47,7 +47,7 @@ function startEngines(lost: readonly HostName[]): Play {
     const [first] = managers
     if (!first || !canElectLeader(fullTopology, lost)) return starts
     const needs = starts.map(({ id }) => id)
-    return [...starts, waitStep('docker.awake', first.host, 'the managers work again', goal, needs)]
+    return [...starts, waitStep({ kind: 'docker.awake' }, first.host, 'the managers work again', goal, needs)]
   }
 }
 
@@ -78,7 +78,7 @@ function startReplicas(lost: readonly HostName[]): Play {
       ...(mayLackLogin ? [] : [{ ...askCluster(wanted, first), is: { members } }]),
     ]
     const needs = [...after, ...starts.map(({ id }) => id)]
-    return [...starts, waitStep('dtr.awake', first.host, 'the replicas see each other again', goal, needs)]
+    return [...starts, waitStep({ kind: 'dtr.awake' }, first.host, 'the replicas see each other again', goal, needs)]
   }
 }
 
@@ -89,7 +89,7 @@ function canElectLeader(topology: Topology, lost: readonly HostName[]): boolean 
 }
 
 function waitStep(
-  kind: 'docker.awake' | 'dtr.awake',
+  { kind }: Pick<Step, 'kind'>,
   host: HostName,
   description: string,
   goal: readonly Check[],
